@@ -88,8 +88,9 @@ ngx_queues_conf_init_main(ngx_conf_t *cf, void *conf)
     }
 
     ngx_queues_conf_init_push(&qmcf->push);
+    ngx_queues_conf_init_limits(qmcf);
 
-    return ngx_queues_conf_init_limits(cf, qmcf);
+    return ngx_queues_conf_init_backlog(cf, qmcf);
 }
 
 
@@ -142,13 +143,18 @@ ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     ngx_queues_conf_main_t *qmcf = conf;
 
     ngx_int_t   n, timeout;
-    ngx_str_t  *value, time;
+    ngx_str_t  *value;
+
+    static const ngx_queues_param_t  params[] = {
+        { "node_timeout", ngx_queues_param_msec,
+          ngx_queues_param_field(ngx_queues_conf_redis_t, node_timeout),
+          .min = 1, .fix = "specify the cluster-node-timeout, such as 15s" },
+        { .name = NULL }
+    };
 
     if (qmcf->redis.replicas) {
         return "is duplicate";
     }
-
-    ngx_queues_params_check_quotes(cf);
 
     value = cf->args->elts;
 
@@ -172,24 +178,7 @@ ngx_queues_conf_set_replicas(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     qmcf->redis.replicas = n;
     qmcf->redis.replicas_timeout = timeout;
 
-    if (cf->args->nelts == 3) {
-        return NGX_CONF_OK;
-    }
-
-    timeout = ngx_queues_conf_parameter(&value[3], "node_timeout", &time)
-              ? ngx_parse_time(&time, 0) : NGX_ERROR;
-
-    if (timeout == NGX_ERROR || timeout == 0) {
-        return ngx_queues_conf_invalid(cf,
-                           "invalid parameter \"%V\" in "
-                           "\"queues_redis_replicas\": specify the cluster's "
-                           "cluster-node-timeout, such as \"node_timeout=15s\"",
-                           &value[3]);
-    }
-
-    qmcf->redis.node_timeout = timeout;
-
-    return NGX_CONF_OK;
+    return ngx_queues_params_read(cf, 3, params, 0, &qmcf->redis);
 }
 
 

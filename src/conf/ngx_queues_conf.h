@@ -200,28 +200,24 @@ typedef struct {
 } ngx_queues_conf_loc_t;
 
 
-/* the "post" of ngx_queues_conf_set_number() */
-typedef struct {
-    ngx_int_t                       min;
-    ngx_int_t                       max;
-    const char                     *error;         /* formats the argument and
-                                                      max */
-} ngx_queues_conf_range_t;
-
-
 /* the module record in the root: needed for every look-up of a conf */
 extern ngx_module_t  ngx_queues_module;
 
 
 #pragma GCC visibility push(hidden)
 
-extern ngx_queues_conf_range_t  ngx_queues_conf_databases;
-extern ngx_queues_conf_range_t  ngx_queues_conf_deliveries;
-extern ngx_queues_conf_range_t  ngx_queues_conf_attempts;
+/* for the "post" of ngx_queues_conf_set_number() */
+extern ngx_queues_param_t  ngx_queues_conf_databases;
+extern ngx_queues_param_t  ngx_queues_conf_deliveries;
+extern ngx_queues_param_t  ngx_queues_conf_attempts;
 
 /* Log an [emerg] and fail: while a directive is parsed, and afterwards. */
 char *ngx_queues_conf_invalid(ngx_conf_t *cf, const char *fmt, ...);
 ngx_int_t ngx_queues_conf_error(ngx_conf_t *cf, const char *fmt, ...);
+
+#define ngx_queues_conf_reject(cf, arg, fix)                                  \
+    ngx_queues_conf_invalid(cf, "invalid \"%V\" in \"%V\": %s", arg,          \
+                            (cf)->args->elts, fix)
 
 /* ngx_sprintf() into the pool.  NGX_ERROR when out of memory. */
 ngx_int_t ngx_queues_format(ngx_pool_t *pool, ngx_str_t *out, const char *fmt,
@@ -230,10 +226,6 @@ ngx_int_t ngx_queues_format(ngx_pool_t *pool, ngx_str_t *out, const char *fmt,
 /* 1 if the argument starts with the prefix. */
 ngx_uint_t ngx_queues_conf_after(ngx_str_t *arg, const char *prefix,
     ngx_str_t *rest);
-
-/* 1 if the argument is "name=value" with a value that is not empty. */
-ngx_uint_t ngx_queues_conf_parameter(ngx_str_t *arg, const char *name,
-    ngx_str_t *value);
 
 /* 1 if the text is "ORGANIZATION/PROJECT" with two valid names. */
 ngx_uint_t ngx_queues_conf_split_project(ngx_str_t text,
@@ -252,7 +244,7 @@ void *ngx_queues_conf_create_loc(ngx_conf_t *cf);
 char *ngx_queues_conf_merge_loc(ngx_conf_t *cf, void *parent, void *child);
 
 void ngx_queues_conf_create_limits(ngx_queues_conf_main_t *qmcf);
-char *ngx_queues_conf_init_limits(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf);
+void ngx_queues_conf_init_limits(ngx_queues_conf_main_t *qmcf);
 
 char *ngx_queues_conf_init_backlog(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);

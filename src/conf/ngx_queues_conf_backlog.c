@@ -55,7 +55,7 @@ ngx_queues_conf_backlog_policy(ngx_conf_t *cf,
     policy->after = NGX_QUEUES_CONF_BACKLOG_AFTER;
 
     if (ngx_queues_params_read(cf, 3, ngx_queues_conf_backlog_params, 0, policy)
-        != NGX_OK)
+        != NGX_CONF_OK)
     {
         return NGX_CONF_ERROR;
     }
@@ -143,7 +143,9 @@ ngx_queues_conf_backlog_directory(ngx_conf_t *cf,
     }
 
     for (param = ngx_queues_conf_backlog_path_params; param->name; param++) {
-        if (ngx_queues_conf_parameter(&value[1], param->name, &rest)) {
+        if (ngx_queues_conf_after(&value[1], param->name, &rest)
+            && rest.len > 1 && rest.data[0] == '=')
+        {
             break;
         }
     }
@@ -225,7 +227,7 @@ ngx_queues_conf_set_backlog_path(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     if (ngx_queues_conf_backlog_directory(cf, backlog) != NGX_CONF_OK
         || ngx_queues_params_read(cf, 2, ngx_queues_conf_backlog_path_params, 0,
                                   backlog)
-           != NGX_OK
+           != NGX_CONF_OK
         || (backlog->threads == NULL
             && ngx_queues_conf_backlog_threads(cf, NULL, NULL,
                                                &backlog->threads)))

@@ -17,25 +17,25 @@
 #define NGX_QUEUES_CONF_ATTEMPTS      1000000
 
 
-static ngx_uint_t ngx_queues_conf_in_range(ngx_conf_t *cf,
-    const char *directive, ngx_uint_t value, ngx_uint_t max);
+#define ngx_queues_conf_post(kind, low, high)                                 \
+    &(ngx_queues_param_t) { .read = ngx_queues_param_##kind,                  \
+        .size = sizeof(ngx_int_t), .min = (low), .max = (high) }
 
 
-ngx_queues_conf_range_t  ngx_queues_conf_databases = {
-    0, NGX_MAX_INT_T_VALUE,
-    "\"queues_redis_database %V\" is not a number: specify a database index, "
-    "such as \"0\""
+ngx_queues_param_t  ngx_queues_conf_databases = {
+    .read = ngx_queues_param_number, .size = sizeof(ngx_int_t),
+    .fix = "specify a database index, such as \"0\""
 };
 
-ngx_queues_conf_range_t  ngx_queues_conf_deliveries = {
-    1, NGX_QUEUES_CONF_DELIVERIES,
-    "invalid \"queues_push_max_deliveries %V\": write a number from 1 to %i"
+ngx_queues_param_t  ngx_queues_conf_deliveries = {
+    .read = ngx_queues_param_number, .size = sizeof(ngx_int_t),
+    .min = 1, .max = NGX_QUEUES_CONF_DELIVERIES
 };
 
-ngx_queues_conf_range_t  ngx_queues_conf_attempts = {
-    0, NGX_QUEUES_CONF_ATTEMPTS,
-    "invalid \"queues_pubsub_max_delivery_attempts %V\": specify a number up "
-    "to %i, or 0 for no limit"
+ngx_queues_param_t  ngx_queues_conf_attempts = {
+    .read = ngx_queues_param_number, .size = sizeof(ngx_int_t),
+    .max = NGX_QUEUES_CONF_ATTEMPTS,
+    .fix = "specify a number up to 1000000, or 0 for no limit"
 };
 
 
@@ -50,17 +50,17 @@ const ngx_command_t  ngx_queues_conf_limits_commands[] = {
 
     { ngx_string("queues_worker_buffer_limit"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_size_slot,
+      ngx_queues_conf_set_number,
       NGX_HTTP_MAIN_CONF_OFFSET,
       offsetof(ngx_queues_conf_main_t, buffer_limit),
-      NULL },
+      ngx_queues_conf_post(size, NGX_QUEUES_CONF_BUFFER_MIN, 0) },
 
     { ngx_string("queues_queen_max_atomic_items"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_num_slot,
+      ngx_queues_conf_set_number,
       NGX_HTTP_MAIN_CONF_OFFSET,
       offsetof(ngx_queues_conf_main_t, queen_max_atomic_items),
-      NULL },
+      ngx_queues_conf_post(number, 1, NGX_QUEUES_CONF_ATOMIC_ITEMS) },
 
     { ngx_string("queues_queen_max_atomic_size"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
@@ -71,24 +71,24 @@ const ngx_command_t  ngx_queues_conf_limits_commands[] = {
 
     { ngx_string("queues_pubsub_max_fanout"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_num_slot,
+      ngx_queues_conf_set_number,
       NGX_HTTP_MAIN_CONF_OFFSET,
       offsetof(ngx_queues_conf_main_t, pubsub_max_fanout),
-      NULL },
+      ngx_queues_conf_post(number, 1, NGX_QUEUES_CONF_FANOUT) },
 
     { ngx_string("queues_pubsub_max_fanout_size"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_size_slot,
+      ngx_queues_conf_set_number,
       NGX_HTTP_MAIN_CONF_OFFSET,
       offsetof(ngx_queues_conf_main_t, pubsub_max_fanout_size),
-      NULL },
+      ngx_queues_conf_post(size, 1, NGX_QUEUES_CONF_FANOUT_SIZE) },
 
     { ngx_string("queues_pubsub_max_ordered_snapshot"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE1,
-      ngx_conf_set_num_slot,
+      ngx_queues_conf_set_number,
       NGX_HTTP_MAIN_CONF_OFFSET,
       offsetof(ngx_queues_conf_main_t, pubsub_max_ordered_snapshot),
-      NULL },
+      ngx_queues_conf_post(number, 1, NGX_QUEUES_CONF_SNAPSHOT) },
 
     { ngx_string("queues_project_limit"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE23,
@@ -132,10 +132,11 @@ const ngx_command_t  ngx_queues_conf_limits_commands[] = {
 char *
 ngx_queues_conf_set_number(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
-    ngx_queues_conf_range_t *range = cmd->post;
+    ngx_queues_param_t *range = cmd->post;
 
-    ngx_int_t  *number;
-    ngx_str_t  *value;
+    ngx_int_t   *number;
+    ngx_str_t   *value;
+    const char  *fix;
 
     number = (ngx_int_t *) ((char *) conf + cmd->offset);
 
@@ -144,13 +145,14 @@ ngx_queues_conf_set_number(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     }
 
     value = cf->args->elts;
-    *number = ngx_atoi(value[1].data, value[1].len);
+    fix = range->read(cf, range, &value[1], number);
 
-    if (*number < range->min || *number > range->max) {
-        return ngx_queues_conf_invalid(cf, range->error, &value[1], range->max);
+    if (fix == NULL || fix == NGX_CONF_ERROR) {
+        return (char *) fix;
     }
 
-    return NGX_CONF_OK;
+    return ngx_queues_conf_invalid(cf, "invalid \"%V %V\": %s", &value[0],
+                                   &value[1], fix);
 }
 
 
@@ -166,11 +168,9 @@ ngx_queues_conf_create_limits(ngx_queues_conf_main_t *qmcf)
 }
 
 
-char *
-ngx_queues_conf_init_limits(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
+void
+ngx_queues_conf_init_limits(ngx_queues_conf_main_t *qmcf)
 {
-    u_char  size[NGX_QUEUES_PARAM_AMOUNT_LEN];
-
     ngx_conf_init_size_value(qmcf->buffer_limit, NGX_QUEUES_CONF_BUFFER_LIMIT);
     ngx_conf_init_value(qmcf->queen_max_atomic_items,
                         NGX_QUEUES_CONF_ATOMIC_ITEMS);
@@ -180,54 +180,4 @@ ngx_queues_conf_init_limits(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                              NGX_QUEUES_CONF_FANOUT_SIZE);
     ngx_conf_init_uint_value(qmcf->pubsub_max_ordered_snapshot,
                              NGX_QUEUES_CONF_SNAPSHOT);
-
-    if (qmcf->buffer_limit < NGX_QUEUES_CONF_BUFFER_MIN) {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
-                      "\"queues_worker_buffer_limit\" is %s, but must "
-                      "be at least 1m: write a size such as \"128m\"",
-                      ngx_queues_param_print_size(size, qmcf->buffer_limit));
-        return NGX_CONF_ERROR;
-    }
-
-    if (qmcf->pubsub_max_fanout_size < 1
-        || qmcf->pubsub_max_fanout_size > NGX_QUEUES_CONF_FANOUT_SIZE)
-    {
-        ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
-                      "\"queues_pubsub_max_fanout_size\" is %s, but must be "
-                      "between 1 and 1024m",
-                      ngx_queues_param_print_size(size,
-                                                  qmcf->pubsub_max_fanout_size));
-        return NGX_CONF_ERROR;
-    }
-
-    if (ngx_queues_conf_in_range(cf, "queues_queen_max_atomic_items",
-                                 qmcf->queen_max_atomic_items,
-                                 NGX_QUEUES_CONF_ATOMIC_ITEMS)
-        && ngx_queues_conf_in_range(cf, "queues_pubsub_max_fanout",
-                                    qmcf->pubsub_max_fanout,
-                                    NGX_QUEUES_CONF_FANOUT)
-        && ngx_queues_conf_in_range(cf, "queues_pubsub_max_ordered_snapshot",
-                                    qmcf->pubsub_max_ordered_snapshot,
-                                    NGX_QUEUES_CONF_SNAPSHOT))
-    {
-        return ngx_queues_conf_init_backlog(cf, qmcf);
-    }
-
-    return NGX_CONF_ERROR;
-}
-
-
-static ngx_uint_t
-ngx_queues_conf_in_range(ngx_conf_t *cf, const char *directive,
-    ngx_uint_t value, ngx_uint_t max)
-{
-    if (value >= 1 && value <= max) {
-        return 1;
-    }
-
-    ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
-                  "\"%s\" is %ui, but must be between 1 and %ui",
-                  directive, value, max);
-
-    return 0;
 }

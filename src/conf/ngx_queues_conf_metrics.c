@@ -7,10 +7,41 @@
 #define NGX_QUEUES_CONF_METRICS_PROJECTS_MAX  100
 
 
-static char *ngx_queues_conf_metrics_parameter(ngx_conf_t *cf,
-    ngx_queues_conf_metrics_t *metrics, ngx_str_t *arg);
-static char *ngx_queues_conf_metrics_project(ngx_conf_t *cf,
-    ngx_queues_conf_metrics_t *metrics, ngx_str_t *arg, ngx_str_t *value);
+static const char *
+ngx_queues_conf_metrics_project(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    ngx_array_t *projects = field;
+
+    ngx_str_t  organization, project;
+
+    if (ngx_queues_names_have(projects, value)) {
+        return "another \"project=\" has this name; remove one";
+    }
+
+    if (projects->nelts == NGX_QUEUES_CONF_METRICS_PROJECTS_MAX) {
+        return "list at most 100 projects, or omit \"project=\" to report all";
+    }
+
+    if (!ngx_queues_conf_split_project(*value, &organization, &project)) {
+        return "write \"project=ORGANIZATION/PROJECT\", each of 1 to 64 "
+               "letters, digits, \"_\" or \"-\"";
+    }
+
+    return ngx_queues_names_add(projects, value) == NGX_OK ? NULL
+                                                           : NGX_CONF_ERROR;
+}
+
+
+static const ngx_queues_param_t  ngx_queues_conf_metrics_params[] = {
+    { "queues", ngx_queues_param_number,
+      ngx_queues_param_field(ngx_queues_conf_metrics_t, queues),
+      .max = NGX_QUEUES_CONF_METRICS_QUEUES_MAX },
+    { "project", ngx_queues_conf_metrics_project,
+      ngx_queues_param_field(ngx_queues_conf_metrics_t, projects),
+      .flags = NGX_QUEUES_PARAM_REPEATABLE },
+    { .name = NULL }
+};
 
 
 char *
@@ -18,8 +49,6 @@ ngx_queues_conf_set_metrics(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_loc_t *qlcf = conf;
 
-    ngx_str_t                  *value;
-    ngx_uint_t                  i;
     ngx_queues_conf_metrics_t  *metrics;
 
     metrics = ngx_pcalloc(cf->pool, sizeof(ngx_queues_conf_metrics_t));
@@ -30,95 +59,9 @@ ngx_queues_conf_set_metrics(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         return NGX_CONF_ERROR;
     }
 
-    metrics->queues = NGX_CONF_UNSET_UINT;
-
-    ngx_queues_params_check_quotes(cf);
-
-    value = cf->args->elts;
-
-    for (i = 1; i < cf->args->nelts; i++) {
-        if (ngx_queues_conf_metrics_parameter(cf, metrics, &value[i])
-            != NGX_CONF_OK)
-        {
-            return NGX_CONF_ERROR;
-        }
-    }
-
-    ngx_conf_init_uint_value(metrics->queues, NGX_QUEUES_CONF_METRICS_QUEUES);
-
+    metrics->queues = NGX_QUEUES_CONF_METRICS_QUEUES;
     qlcf->metrics = metrics;
 
-    return NGX_CONF_OK;
-}
-
-
-static char *
-ngx_queues_conf_metrics_parameter(ngx_conf_t *cf,
-    ngx_queues_conf_metrics_t *metrics, ngx_str_t *arg)
-{
-    ngx_int_t  n;
-    ngx_str_t  value;
-
-    if (ngx_queues_conf_after(arg, "project=", &value)) {
-        return ngx_queues_conf_metrics_project(cf, metrics, arg, &value);
-    }
-
-    if (!ngx_queues_conf_after(arg, "queues=", &value)) {
-        return ngx_queues_conf_invalid(cf,
-                               "invalid parameter \"%V\" of "
-                               "\"queues_metrics\": write \"queues=N\" or "
-                               "\"project=ORGANIZATION/PROJECT\"", arg);
-    }
-
-    if (metrics->queues != NGX_CONF_UNSET_UINT) {
-        return ngx_queues_conf_invalid(cf,
-                           "\"queues_metrics\" has \"queues=\" twice: remove "
-                           "\"%V\"", arg);
-    }
-
-    n = ngx_atoi(value.data, value.len);
-
-    if (n == NGX_ERROR || n > NGX_QUEUES_CONF_METRICS_QUEUES_MAX) {
-        return ngx_queues_conf_invalid(cf,
-                           "invalid \"%V\" of \"queues_metrics\": specify the "
-                           "maximum number of queues to report, 0 to %d, such "
-                           "as \"queues=%d\"", arg,
-                           NGX_QUEUES_CONF_METRICS_QUEUES_MAX,
-                           NGX_QUEUES_CONF_METRICS_QUEUES);
-    }
-
-    metrics->queues = n;
-
-    return NGX_CONF_OK;
-}
-
-
-static char *
-ngx_queues_conf_metrics_project(ngx_conf_t *cf,
-    ngx_queues_conf_metrics_t *metrics, ngx_str_t *arg, ngx_str_t *value)
-{
-    ngx_str_t  organization, project;
-
-    if (ngx_queues_names_have(&metrics->projects, value)) {
-        return ngx_queues_conf_invalid(cf,
-                      "\"queues_metrics\" has \"%V\" twice: remove one", arg);
-    }
-
-    if (metrics->projects.nelts == NGX_QUEUES_CONF_METRICS_PROJECTS_MAX) {
-        return ngx_queues_conf_invalid(cf,
-                           "\"queues_metrics\" has more than %d projects: list "
-                           "fewer, or omit \"project=\" to report all",
-                           NGX_QUEUES_CONF_METRICS_PROJECTS_MAX);
-    }
-
-    if (!ngx_queues_conf_split_project(*value, &organization, &project)) {
-        return ngx_queues_conf_invalid(cf,
-                           "invalid \"%V\" of \"queues_metrics\": write "
-                           "\"project=ORGANIZATION/PROJECT\", each of 1 to "
-                           "%d letters, digits, \"_\" or \"-\"", arg,
-                           NGX_QUEUES_CONF_NAME_MAX);
-    }
-
-    return ngx_queues_names_add(&metrics->projects, value) == NGX_OK
-           ? NGX_CONF_OK : NGX_CONF_ERROR;
+    return ngx_queues_params_read(cf, 1, ngx_queues_conf_metrics_params, 0,
+                                  metrics);
 }

@@ -19,8 +19,12 @@ typedef struct {
     ngx_str_t                 *end;
     const ngx_queues_param_t  *table;
     ngx_uint_t                 variant;
+    uint64_t                   given;       /* a bit for each row */
 } ngx_queues_params_t;
 
+
+#define ngx_queues_param_bit(params, param)                                   \
+    ((uint64_t) 1 << ((param) - (params)->table))
 
 #define ngx_queues_param_is_bare(param)                                       \
     ((param)->read == ngx_queues_param_bare)
@@ -118,13 +122,9 @@ ngx_queues_param_report_quotes(ngx_conf_t *cf, ngx_uint_t level,
     ngx_str_t   before, inside;
 
     open = ngx_queues_param_opening_quote(arg, flags);
-    if (open == NULL) {
-        return 0;
-    }
-
     close = arg->data + arg->len - 1;
 
-    if (close == open || *close != *open) {
+    if (open == NULL || close == open || *close != *open) {
         return 0;
     }
 
@@ -145,114 +145,63 @@ ngx_queues_param_report_quotes(ngx_conf_t *cf, ngx_uint_t level,
 }
 
 
-void
-ngx_queues_params_check_quotes(ngx_conf_t *cf)
-{
-    ngx_str_t *args = cf->args->elts;
-
-    ngx_uint_t  i;
-
-    for (i = 1; i < cf->args->nelts; i++) {
-        (void) ngx_queues_param_report_quotes(cf, NGX_LOG_WARN, &args[i], 0);
-    }
-}
-
-
-/* NGX_ERROR after an [emerg] if nginx has split a value in quotes at spaces */
+/* an argument with the words after it that can be the rest of its value */
 
 static ngx_int_t
-ngx_queues_param_check_split(ngx_queues_params_t *params, ngx_str_t *arg,
-    ngx_uint_t flags)
+ngx_queues_param_join(ngx_queues_params_t *params, ngx_str_t *arg,
+    ngx_uint_t flags, ngx_str_t *whole)
 {
     u_char     *open;
-    ngx_str_t   whole;
+    ngx_str_t   value;
 
-    open = ngx_queues_param_opening_quote(arg, flags);
+    for (*whole = *arg++; arg < params->end; arg++) {
+        open = ngx_queues_param_opening_quote(whole, flags);
 
-    if (open == NULL || ngx_strchr(open + 1, *open)) {
-        return NGX_OK;
-    }
+        /* only between quotes can a word with "=" belong to the value */
 
-    for (whole = *arg++; arg < params->end; arg++) {
-        if (ngx_queues_format(params->cf->temp_pool, &whole, "%s %V%Z",
-                              whole.data, arg)
+        if (ngx_queues_param_find(params, arg, &value)
+            || (ngx_strchr(arg->data, '=')
+                && (open == NULL || ngx_strchr(open + 1, *open))))
+        {
+            break;
+        }
+
+        if (ngx_queues_format(params->cf->temp_pool, whole, "%V %V%Z", whole,
+                              arg)
             != NGX_OK)
         {
             return NGX_ERROR;
         }
 
-        whole.len--;
-
-        if (ngx_queues_param_report_quotes(params->cf, NGX_LOG_EMERG, &whole,
-                                           flags))
-        {
-            return NGX_ERROR;
-        }
+        whole->len--;
     }
 
     return NGX_OK;
 }
 
 
-/* whether an argument can be the rest of the value before it */
-
-static ngx_uint_t
-ngx_queues_param_is_stray(ngx_queues_params_t *params, ngx_str_t *arg)
+static char *
+ngx_queues_param_report_list(ngx_conf_t *cf, ngx_str_t typed)
 {
-    ngx_str_t  value;
+    size_t   i;
+    u_char  *p, list[NGX_MAX_CONF_ERRSTR];
 
-    return arg < params->end && ngx_strchr(arg->data, '=') == NULL
-           && ngx_queues_param_find(params, arg, &value) == NULL;
-}
+    for (i = 0, p = list; i < typed.len; i++) {
+        if (typed.data[i] != ' ' && typed.data[i] != ',') {
+            *p++ = typed.data[i];
 
-
-/* shows a list or a text together with the stray words that follow it */
-
-static void
-ngx_queues_param_report_spaces(ngx_queues_params_t *params, ngx_str_t *arg,
-    const ngx_queues_param_t *param)
-{
-    ngx_conf_t *cf = params->cf;
-
-    ngx_str_t  typed, list, item;
-
-    typed = *arg;
-    list = *arg;
-    ngx_queues_base_trim(&list, ",");
-
-    while (ngx_queues_param_is_stray(params, ++arg)) {
-        item = *arg;
-        ngx_queues_base_trim(&item, ",");
-
-        if (ngx_queues_format(cf->temp_pool, &typed, "%s %V%Z", typed.data, arg)
-            != NGX_OK
-            || ngx_queues_format(cf->temp_pool, &list, "%V%s%V", &list,
-                                 item.len ? "," : "", &item)
-               != NGX_OK)
-        {
-            return;
+        } else if (p > list && p[-1] != ',') {
+            *p++ = ',';
         }
-
-        typed.len--;
     }
 
-    typed = ngx_queues_param_shown(cf, &typed, param->flags);
-
-    if (param->flags & NGX_QUEUES_PARAM_LIST) {
-        (void) ngx_queues_conf_invalid(cf, "invalid \"%V\" in \"%V\": remove "
-                                       "the spaces, as in \"%V\"", &typed,
-                                       params->directive, &list);
-        return;
-    }
-
-    (void) ngx_queues_conf_invalid(cf, "unknown parameter after \"%s=\" in "
-                                   "\"%V\": if the value has spaces, quote the "
-                                   "whole parameter, as in \"%V\"", param->name,
-                                   params->directive, &typed);
+    return ngx_queues_conf_invalid(cf, "invalid \"%V\" in \"%V\": remove the "
+                                   "spaces, as in \"%*s\"", &typed,
+                                   cf->args->elts, p - list, list);
 }
 
 
-static void
+static char *
 ngx_queues_param_report_unknown(ngx_queues_params_t *params, ngx_str_t *arg)
 {
     u_char                    *p, *last, names[NGX_MAX_CONF_ERRSTR];
@@ -288,7 +237,7 @@ ngx_queues_param_report_unknown(ngx_queues_params_t *params, ngx_str_t *arg)
         omitted = "...";
     }
 
-    (void) ngx_queues_conf_invalid(params->cf, "unknown parameter \"%*s%s\" in "
+    return ngx_queues_conf_invalid(params->cf, "unknown parameter \"%*s%s\" in "
                                    "\"%V\": %*s", len, arg->data, omitted,
                                    params->directive, p - names, names);
 }
@@ -296,187 +245,176 @@ ngx_queues_param_report_unknown(ngx_queues_params_t *params, ngx_str_t *arg)
 
 /* Reports an argument without a row, which the one before it may explain. */
 
-static void
+static char *
 ngx_queues_param_reject(ngx_queues_params_t *params, ngx_str_t *arg)
 {
-    ngx_str_t                  value;
+    ngx_conf_t *cf = params->cf;
+
+    ngx_str_t                  value, whole;
     const ngx_queues_param_t  *previous;
 
     previous = (arg > params->first)
                ? ngx_queues_param_find(params, arg - 1, &value) : NULL;
 
-    if (previous
-        && ngx_queues_param_check_split(params, arg - 1, previous->flags)
-           != NGX_OK)
-    {
-        return;
+    if (previous == NULL) {
+        return ngx_queues_param_report_unknown(params, arg);
     }
+
+    if (ngx_queues_param_join(params, arg - 1, previous->flags, &whole) != NGX_OK
+        || (whole.len > arg[-1].len
+            && ngx_queues_param_report_quotes(cf, NGX_LOG_EMERG, &whole,
+                                              previous->flags)))
+    {
+        return NGX_CONF_ERROR;
+    }
+
+    if (ngx_strchr(arg->data, '=')) {
+        return ngx_queues_param_report_unknown(params, arg);
+    }
+
+    whole = ngx_queues_param_shown(cf, &whole, previous->flags);
 
     /* a list of times has no item that starts with a letter */
 
-    if (previous && ngx_queues_param_is_stray(params, arg)
-        && ((previous->flags & NGX_QUEUES_PARAM_SPACES)
-            || ((previous->flags & NGX_QUEUES_PARAM_LIST)
-                && !isalpha(arg->data[0]))))
-    {
-        ngx_queues_param_report_spaces(params, arg - 1, previous);
-        return;
+    if ((previous->flags & NGX_QUEUES_PARAM_LIST) && !isalpha(arg->data[0])) {
+        return ngx_queues_param_report_list(cf, whole);
     }
 
-    ngx_queues_param_report_unknown(params, arg);
+    if (previous->flags & NGX_QUEUES_PARAM_SPACES) {
+        return ngx_queues_conf_invalid(cf, "unknown parameter after \"%s=\" in "
+                           "\"%V\": if the value has spaces, quote the whole "
+                           "parameter, as in \"%V\"", previous->name,
+                           params->directive, &whole);
+    }
+
+    return ngx_queues_param_report_unknown(params, arg);
 }
 
 
-static ngx_int_t
-ngx_queues_param_check_form(ngx_queues_params_t *params,
-    const ngx_queues_param_t *param, ngx_str_t *arg, ngx_str_t *value)
+/* checks what all parameters have in common, before any value is read */
+
+static char *
+ngx_queues_param_check(ngx_queues_params_t *params, ngx_str_t *arg)
 {
     ngx_conf_t *cf = params->cf;
 
-    ngx_uint_t  has_sign;
+    ngx_str_t                  value;
+    ngx_uint_t                 has_sign, level;
+    const ngx_queues_param_t  *param;
+
+    param = ngx_queues_param_find(params, arg, &value);
+    if (param == NULL) {
+        return ngx_queues_param_reject(params, arg);
+    }
 
     has_sign = !ngx_queues_text_is(arg, param->name);
 
     if (ngx_queues_param_is_bare(param)) {
         if (has_sign) {
-            (void) ngx_queues_conf_invalid(cf, "invalid \"%V\" in \"%V\": "
+            return ngx_queues_conf_invalid(cf, "invalid \"%V\" in \"%V\": "
                                            "write \"%s\" without a value", arg,
                                            params->directive, param->name);
-            return NGX_ERROR;
         }
 
-    } else if (value->len == 0
+    } else if (value.len == 0
                && !(has_sign && (param->flags & NGX_QUEUES_PARAM_MAY_BE_EMPTY)))
     {
-        (void) ngx_queues_conf_invalid(cf, "empty parameter \"%V\" in \"%V\": "
+        return ngx_queues_conf_invalid(cf, "empty parameter \"%V\" in \"%V\": "
                            "write %s=%sVALUE, without spaces", arg,
                            params->directive, param->name,
                            (param->flags & NGX_QUEUES_PARAM_PAIR) ? "NAME:" : "");
-        return NGX_ERROR;
     }
 
-    if (param->flags & NGX_QUEUES_PARAM_NO_QUOTES) {
-        return ngx_queues_param_report_quotes(cf, NGX_LOG_EMERG, arg,
-                                              param->flags)
-               ? NGX_ERROR : NGX_OK;
+    level = (param->flags & NGX_QUEUES_PARAM_NO_QUOTES) ? NGX_LOG_EMERG
+                                                        : NGX_LOG_WARN;
+
+    if (ngx_queues_param_report_quotes(cf, level, arg, param->flags)
+        && level == NGX_LOG_EMERG)
+    {
+        return NGX_CONF_ERROR;
     }
 
-    (void) ngx_queues_param_report_quotes(cf, NGX_LOG_WARN, arg, param->flags);
+    if (!(params->given & ngx_queues_param_bit(params, param))
+        || (param->flags & NGX_QUEUES_PARAM_REPEATABLE))
+    {
+        params->given |= ngx_queues_param_bit(params, param);
+        return NGX_CONF_OK;
+    }
 
-    return NGX_OK;
+    level = (param->flags & NGX_QUEUES_PARAM_LAST_WINS) ? NGX_LOG_WARN
+                                                        : NGX_LOG_EMERG;
+
+    ngx_conf_log_error(level, cf, 0,
+                       "duplicate parameter \"%s%s\" in \"%V\": specify it "
+                       "once%s", param->name, ngx_queues_param_sign(param),
+                       params->directive,
+                       level == NGX_LOG_WARN ? "; the last one applies" : "");
+
+    return level == NGX_LOG_WARN ? NGX_CONF_OK : NGX_CONF_ERROR;
 }
 
 
-static ngx_int_t
-ngx_queues_param_check_repeat(ngx_queues_params_t *params,
-    const ngx_queues_param_t *param, ngx_str_t *arg)
-{
-    ngx_str_t   value;
-    ngx_uint_t  tolerated;
-
-    if (param->flags & NGX_QUEUES_PARAM_REPEATABLE) {
-        return NGX_OK;
-    }
-
-    while (arg > params->first) {
-        if (ngx_queues_param_find(params, --arg, &value) != param) {
-            continue;
-        }
-
-        tolerated = param->flags & NGX_QUEUES_PARAM_LAST_WINS;
-
-        ngx_conf_log_error(tolerated ? NGX_LOG_WARN : NGX_LOG_EMERG, params->cf,
-                           0, "duplicate parameter \"%s%s\" in \"%V\": specify "
-                           "it once%s", param->name,
-                           ngx_queues_param_sign(param), params->directive,
-                           tolerated ? "; the last one applies" : "");
-
-        return tolerated ? NGX_OK : NGX_ERROR;
-    }
-
-    return NGX_OK;
-}
-
-
-static ngx_int_t
+static char *
 ngx_queues_param_apply(ngx_queues_params_t *params,
     const ngx_queues_param_t *param, u_char *conf)
 {
     ngx_conf_t *cf = params->cf;
 
     ngx_str_t   *arg, value, shown;
-    ngx_uint_t   missing;
     const char  *fix;
 
-    missing = (param->flags & NGX_QUEUES_PARAM_REQUIRED)
-              && ngx_queues_param_exists(params, param);
+    if ((param->flags & NGX_QUEUES_PARAM_REQUIRED)
+        && ngx_queues_param_exists(params, param)
+        && !(params->given & ngx_queues_param_bit(params, param)))
+    {
+        return ngx_queues_conf_invalid(cf, "missing parameter \"%s=\" in "
+                                       "\"%V\": add it", param->name,
+                                       params->directive);
+    }
 
     for (arg = params->first; arg < params->end; arg++) {
         if (ngx_queues_param_find(params, arg, &value) != param) {
             continue;
         }
 
-        missing = 0;
         fix = param->read(cf, param, &value, conf + param->offset);
 
-        if (fix == NULL) {
-            continue;
-        }
-
-        if (fix != NGX_CONF_ERROR) {
+        if (fix) {
             shown = ngx_queues_param_shown(cf, arg, param->flags);
 
-            (void) ngx_queues_conf_invalid(cf, "invalid \"%V\" in \"%V\": %s",
-                                           &shown, params->directive, fix);
+            return fix == NGX_CONF_ERROR
+                   ? NGX_CONF_ERROR : ngx_queues_conf_reject(cf, &shown, fix);
         }
-
-        return NGX_ERROR;
     }
 
-    if (missing) {
-        (void) ngx_queues_conf_invalid(cf, "missing parameter \"%s=\" in "
-                                       "\"%V\": add it", param->name,
-                                       params->directive);
-        return NGX_ERROR;
-    }
-
-    return NGX_OK;
+    return NGX_CONF_OK;
 }
 
 
-ngx_int_t
+char *
 ngx_queues_params_read(ngx_conf_t *cf, ngx_uint_t first,
     const ngx_queues_param_t *table, ngx_uint_t variant, void *conf)
 {
     ngx_str_t *args = cf->args->elts;
 
-    ngx_str_t                 *arg, value;
+    ngx_str_t                 *arg;
     const ngx_queues_param_t  *param;
 
     ngx_queues_params_t  params = {
-        cf, args, args + first, args + cf->args->nelts, table, variant
+        cf, args, args + first, args + cf->args->nelts, table, variant, 0
     };
 
     for (arg = params.first; arg < params.end; arg++) {
-        param = ngx_queues_param_find(&params, arg, &value);
-
-        if (param == NULL) {
-            ngx_queues_param_reject(&params, arg);
-            return NGX_ERROR;
-        }
-
-        if (ngx_queues_param_check_form(&params, param, arg, &value) != NGX_OK
-            || ngx_queues_param_check_repeat(&params, param, arg) != NGX_OK)
-        {
-            return NGX_ERROR;
+        if (ngx_queues_param_check(&params, arg) != NGX_CONF_OK) {
+            return NGX_CONF_ERROR;
         }
     }
 
     for (param = table; param->name; param++) {
-        if (ngx_queues_param_apply(&params, param, conf) != NGX_OK) {
-            return NGX_ERROR;
+        if (ngx_queues_param_apply(&params, param, conf) != NGX_CONF_OK) {
+            return NGX_CONF_ERROR;
         }
     }
 
-    return NGX_OK;
+    return NGX_CONF_OK;
 }

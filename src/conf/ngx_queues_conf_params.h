@@ -49,6 +49,8 @@ struct ngx_queues_param_s {
 
     int64_t                     min;
     int64_t                     max;        /* 0: no limit */
+    const char                 *fix;        /* NULL: state the range */
+    int64_t                     value;      /* of a bare one; 0 means 1 */
     const char *const          *words;      /* NULL ends them */
     ngx_uint_t                  flags;
 
@@ -64,13 +66,10 @@ struct ngx_queues_param_s {
 /*
  * Reads the arguments from "first" on into "conf", in the order of the table.
  * An omitted parameter leaves its field alone.  "variant" is 0 unless the
- * rows depend on the argument before "first".  NGX_ERROR after an [emerg].
+ * rows depend on the argument before "first".  A table has at most 64 rows.
  */
-ngx_int_t ngx_queues_params_read(ngx_conf_t *cf, ngx_uint_t first,
+char *ngx_queues_params_read(ngx_conf_t *cf, ngx_uint_t first,
     const ngx_queues_param_t *table, ngx_uint_t variant, void *conf);
-
-/* Warns of misplaced quotes in a directive that has no table. */
-void ngx_queues_params_check_quotes(ngx_conf_t *cf);
 
 
 /* These fill an integer of 32 or 64 bits. */
@@ -80,7 +79,7 @@ ngx_queues_param_reader_t  ngx_queues_param_size;
 ngx_queues_param_reader_t  ngx_queues_param_number;
 ngx_queues_param_reader_t  ngx_queues_param_switch;     /* off: 0, on: 1 */
 ngx_queues_param_reader_t  ngx_queues_param_word;       /* its index in words */
-ngx_queues_param_reader_t  ngx_queues_param_bare;       /* without "=": 1 */
+ngx_queues_param_reader_t  ngx_queues_param_bare;       /* without "=" */
 
 /* These fill an ngx_str_t, and a pointer to an ngx_http_complex_value_t. */
 ngx_queues_param_reader_t  ngx_queues_param_text;
@@ -89,10 +88,11 @@ ngx_queues_param_reader_t  ngx_queues_param_complex;
 
 #define NGX_QUEUES_PARAM_AMOUNT_LEN  (NGX_INT64_LEN + sizeof("ms"))
 
-/* Write an amount as nginx.conf does, such as "14d", and return the buffer. */
-u_char *ngx_queues_param_print_time(u_char *buffer, int64_t seconds);
+/* Write a time as nginx.conf does, such as "14d", and return the buffer. */
 u_char *ngx_queues_param_print_msec(u_char *buffer, int64_t ms);
-u_char *ngx_queues_param_print_size(u_char *buffer, int64_t bytes);
+
+#define ngx_queues_param_print_time(buffer, seconds)                          \
+    ngx_queues_param_print_msec(buffer, (seconds) * 1000)
 
 
 #pragma GCC visibility pop

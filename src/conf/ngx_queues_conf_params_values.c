@@ -59,24 +59,9 @@ ngx_queues_param_print(u_char *buffer, int64_t amount,
 
 
 u_char *
-ngx_queues_param_print_time(u_char *buffer, int64_t seconds)
-{
-    return ngx_queues_param_print(buffer, seconds,
-                                  &ngx_queues_param_in_seconds);
-}
-
-
-u_char *
 ngx_queues_param_print_msec(u_char *buffer, int64_t ms)
 {
     return ngx_queues_param_print(buffer, ms, &ngx_queues_param_in_msec);
-}
-
-
-u_char *
-ngx_queues_param_print_size(u_char *buffer, int64_t bytes)
-{
-    return ngx_queues_param_print(buffer, bytes, &ngx_queues_param_in_bytes);
 }
 
 
@@ -107,8 +92,14 @@ ngx_queues_param_amount(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_int_t  rc;
     ngx_str_t  fix;
 
-    if (amount >= param->min && (param->max == 0 || amount <= param->max)) {
+    if (amount >= param->min && (param->max == 0 || amount <= param->max)
+        && (param->size == sizeof(amount) || amount <= INT32_MAX))
+    {
         return ngx_queues_param_store(param, amount, field);
+    }
+
+    if (param->fix) {
+        return param->fix;
     }
 
     (void) ngx_queues_param_print(min, param->min, quantity);
@@ -212,7 +203,7 @@ const char *
 ngx_queues_param_bare(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_str_t *value, void *field)
 {
-    return ngx_queues_param_store(param, 1, field);
+    return ngx_queues_param_store(param, ngx_max(param->value, 1), field);
 }
 
 

@@ -10,28 +10,26 @@
                                     + (i) * (list)->size))
 
 
+static size_t
+ngx_queues_conf_pattern_letters(ngx_str_t *text)
+{
+    size_t  i, letters;
+
+    for (i = 0, letters = 0; i < text->len; i++) {
+        letters += (text->data[i] != '*');
+    }
+
+    return letters;
+}
+
+
 /* 1 for a name of an organization or project, in which "*" may occur */
 
 static ngx_uint_t
-ngx_queues_conf_is_name_pattern(u_char *p, u_char *last)
+ngx_queues_conf_is_name_pattern(ngx_str_t *name)
 {
-    size_t  letters;
-
-    if (p == last) {
-        return 0;
-    }
-
-    for (letters = 0; p < last; p++) {
-        if (*p != '*' && *p != '_' && *p != '-' && (*p < '0' || *p > '9')
-            && ((*p | 0x20) < 'a' || (*p | 0x20) > 'z'))
-        {
-            return 0;
-        }
-
-        letters += (*p != '*');
-    }
-
-    return letters <= NGX_QUEUES_CONF_NAME_MAX;
+    return name->len && ngx_queues_base_consists_of(name, "*_-")
+           && ngx_queues_conf_pattern_letters(name) <= NGX_QUEUES_CONF_NAME_MAX;
 }
 
 
@@ -39,9 +37,8 @@ char *
 ngx_queues_conf_pattern_parse(ngx_conf_t *cf,
     ngx_queues_conf_pattern_t *pattern)
 {
-    size_t      stars;
-    u_char     *p, *start, *last, *slash;
-    ngx_str_t  *value;
+    size_t      letters;
+    ngx_str_t  *value, organization, project;
 
     value = cf->args->elts;
     pattern->text = value[1];
@@ -50,13 +47,11 @@ ngx_queues_conf_pattern_parse(ngx_conf_t *cf,
         ngx_str_set(&pattern->text, "*/*");
     }
 
-    start = pattern->text.data;
-    last = start + pattern->text.len;
-    slash = ngx_strlchr(start, last, '/');
+    project = pattern->text;
 
-    if (slash == NULL
-        || !ngx_queues_conf_is_name_pattern(start, slash)
-        || !ngx_queues_conf_is_name_pattern(slash + 1, last))
+    if (ngx_queues_base_word(&project, '/', &organization) != NGX_OK
+        || !ngx_queues_conf_is_name_pattern(&organization)
+        || !ngx_queues_conf_is_name_pattern(&project))
     {
         return ngx_queues_conf_invalid(cf,
                            "invalid pattern \"%V\" of \"%V\": write "
@@ -65,11 +60,8 @@ ngx_queues_conf_pattern_parse(ngx_conf_t *cf,
                            &value[1], &value[0], NGX_QUEUES_CONF_NAME_MAX);
     }
 
-    for (stars = 0, p = start; p < last; p++) {
-        stars += (*p == '*');
-    }
-
-    pattern->rank = 2 * (pattern->text.len - stars) + (stars == 0);
+    letters = ngx_queues_conf_pattern_letters(&pattern->text);
+    pattern->rank = 2 * letters + (letters == pattern->text.len);
 
     return NGX_CONF_OK;
 }

@@ -18,54 +18,42 @@ static const ngx_queues_param_t  ngx_queues_conf_limit_params[] = {
 };
 
 
-static char *
-ngx_queues_conf_limit_parse(ngx_conf_t *cf,
-    ngx_queues_conf_project_limit_t *limit)
+char *
+ngx_queues_conf_set_project_limit(ngx_conf_t *cf, ngx_command_t *cmd,
+    void *conf)
 {
+    ngx_queues_conf_main_t *qmcf = conf;
     ngx_str_t *value = cf->args->elts;
 
-    if (ngx_queues_conf_pattern_parse(cf, &limit->pattern) != NGX_CONF_OK) {
+    ngx_queues_conf_project_limit_t  limit = { .memory = 0 };
+
+    if (ngx_queues_conf_pattern_parse(cf, &limit.pattern) != NGX_CONF_OK) {
         return NGX_CONF_ERROR;
     }
 
     if (ngx_queues_text_is(&value[2], "off")
         || ngx_queues_text_is(&value[cf->args->nelts - 1], "off"))
     {
-        return cf->args->nelts == 3
-               ? NGX_CONF_OK
-               : ngx_queues_conf_invalid(cf, "\"queues_project_limit\" has both "
-                                         "a limit and \"off\": remove one");
-    }
+        if (cf->args->nelts > 3) {
+            return ngx_queues_conf_invalid(cf, "\"queues_project_limit\" has "
+                                       "both a limit and \"off\": remove one");
+        }
 
-    if (ngx_queues_params_read(cf, 2, ngx_queues_conf_limit_params, 0, limit)
-        != NGX_OK)
+    } else if (ngx_queues_params_read(cf, 2, ngx_queues_conf_limit_params, 0,
+                                      &limit)
+               != NGX_CONF_OK
+               || ngx_queues_format(cf->pool, &limit.suffix, ":limit:%O:%i",
+                                    limit.memory, limit.queues)
+                  != NGX_OK)
     {
         return NGX_CONF_ERROR;
     }
 
-    if (limit->memory && limit->memory < NGX_QUEUES_CONF_SMALL_LIMIT) {
+    if (limit.memory && limit.memory < NGX_QUEUES_CONF_SMALL_LIMIT) {
         ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
                            "\"queues_project_limit %V\" allows only %O bytes; "
                            "add a unit, as in \"memory=256m\"",
-                           &value[1], limit->memory);
-    }
-
-    return ngx_queues_format(cf->pool, &limit->suffix, ":limit:%O:%i",
-                             limit->memory, limit->queues)
-           == NGX_OK ? NGX_CONF_OK : NGX_CONF_ERROR;
-}
-
-
-char *
-ngx_queues_conf_set_project_limit(ngx_conf_t *cf, ngx_command_t *cmd,
-    void *conf)
-{
-    ngx_queues_conf_main_t *qmcf = conf;
-
-    ngx_queues_conf_project_limit_t  limit = { .memory = 0 };
-
-    if (ngx_queues_conf_limit_parse(cf, &limit) != NGX_CONF_OK) {
-        return NGX_CONF_ERROR;
+                           &value[1], limit.memory);
     }
 
     return ngx_queues_conf_pattern_add(cf, &qmcf->redis.project_limits,

@@ -13,11 +13,29 @@ typedef struct {
 } ngx_queues_conf_tokens_t;
 
 
-static ngx_int_t ngx_queues_conf_rate_parse(ngx_str_t *text,
-    ngx_queues_conf_tokens_t *given);
+typedef struct {
+    ngx_queues_conf_tokens_t  queue;
+    ngx_queues_conf_tokens_t  organization;
+    ngx_int_t                 burst;
+} ngx_queues_conf_rates_t;
+
+
+static ngx_queues_param_reader_t  ngx_queues_conf_rate_parse;
 static char *ngx_queues_conf_rate_make(ngx_conf_t *cf, const char *name,
     ngx_queues_conf_tokens_t *given, ngx_int_t burst,
     ngx_queues_conf_rate_t *rate);
+
+
+static const ngx_queues_param_t  ngx_queues_conf_rate_params[] = {
+    { "queue", ngx_queues_conf_rate_parse,
+      ngx_queues_param_field(ngx_queues_conf_rates_t, queue) },
+    { "organization", ngx_queues_conf_rate_parse,
+      ngx_queues_param_field(ngx_queues_conf_rates_t, organization) },
+    { "burst", ngx_queues_param_number,
+      ngx_queues_param_field(ngx_queues_conf_rates_t, burst),
+      .min = 1, .max = NGX_QUEUES_CONF_RATE_MAX },
+    { .name = NULL }
+};
 
 
 char *
@@ -25,16 +43,12 @@ ngx_queues_conf_set_rate_limit(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_loc_t *qlcf = conf;
 
-    ngx_int_t                  n, burst;
-    ngx_str_t                 *value, text;
-    ngx_uint_t                 i;
-    ngx_queues_conf_tokens_t   queue = { 0, 0 }, organization = { 0, 0 };
+    ngx_str_t                *value;
+    ngx_queues_conf_rates_t   given = { .burst = 0 };
 
     if (qlcf->limits != NGX_CONF_UNSET_PTR) {
         return "is duplicate";
     }
-
-    ngx_queues_params_check_quotes(cf);
 
     value = cf->args->elts;
 
@@ -43,34 +57,13 @@ ngx_queues_conf_set_rate_limit(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         return NGX_CONF_OK;
     }
 
-    for (i = 1, burst = 0; i < cf->args->nelts; i++) {
-        n = NGX_ERROR;
-
-        if (ngx_queues_conf_parameter(&value[i], "queue", &text)) {
-            n = ngx_queues_conf_rate_parse(&text, &queue);
-
-        } else if (ngx_queues_conf_parameter(&value[i], "organization", &text))
-        {
-            n = ngx_queues_conf_rate_parse(&text, &organization);
-
-        } else if (ngx_queues_conf_parameter(&value[i], "burst", &text)
-                   && burst == 0)
-        {
-            n = burst = ngx_atoi(text.data, text.len);
-        }
-
-        if (n < 1 || n > NGX_QUEUES_CONF_RATE_MAX) {
-            return ngx_queues_conf_invalid(cf,
-                               "invalid or repeated \"%V\" in "
-                               "\"queues_rate_limit\": write "
-                               "\"queue=N/s\", \"organization=N/s\" and "
-                               "\"burst=N\" with numbers from 1 to %d, or "
-                               "\"N/m\" for a minute, or \"off\"",
-                               &value[i], NGX_QUEUES_CONF_RATE_MAX);
-        }
+    if (ngx_queues_params_read(cf, 1, ngx_queues_conf_rate_params, 0, &given)
+        != NGX_CONF_OK)
+    {
+        return NGX_CONF_ERROR;
     }
 
-    if (queue.tokens == 0 && organization.tokens == 0) {
+    if (given.queue.tokens == 0 && given.organization.tokens == 0) {
         return ngx_queues_conf_invalid(cf,
                            "\"queues_rate_limit\" has no rate: add "
                            "\"queue=N/s\" or \"organization=N/s\"");
@@ -79,44 +72,41 @@ ngx_queues_conf_set_rate_limit(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     qlcf->limits = ngx_pcalloc(cf->pool, sizeof(ngx_queues_conf_limits_t));
 
     if (qlcf->limits == NULL
-        || ngx_queues_conf_rate_make(cf, "queue", &queue, burst,
+        || ngx_queues_conf_rate_make(cf, "queue", &given.queue, given.burst,
                                      &qlcf->limits->queue)
            != NGX_CONF_OK)
     {
         return NGX_CONF_ERROR;
     }
 
-    return ngx_queues_conf_rate_make(cf, "organization", &organization, burst,
-                                     &qlcf->limits->organization);
+    return ngx_queues_conf_rate_make(cf, "organization", &given.organization,
+                                     given.burst, &qlcf->limits->organization);
 }
 
 
-/* N of "N/s" or "N/m", once; also of "Nr/s" and "Nr/m", as in limit_req_zone */
+/* "N/s" or "N/m"; also "Nr/s" and "Nr/m", as in limit_req_zone */
 
-static ngx_int_t
-ngx_queues_conf_rate_parse(ngx_str_t *text, ngx_queues_conf_tokens_t *given)
+static const char *
+ngx_queues_conf_rate_parse(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
 {
-    u_char  *end;
+    ngx_queues_conf_tokens_t *given = field;
 
-    if (given->tokens || text->len < 3) {
-        return NGX_ERROR;
+    ngx_str_t  number;
+
+    (void) ngx_queues_base_word(value, '/', &number);
+
+    if (number.len && number.data[number.len - 1] == 'r') {
+        number.len--;
     }
 
-    end = text->data + text->len - 2;
+    given->tokens = ngx_atoi(number.data, number.len);
+    given->seconds = ngx_queues_text_is(value, "s") ? 1
+                     : ngx_queues_text_is(value, "m") ? 60 : 0;
 
-    if (end[0] != '/' || (end[1] != 's' && end[1] != 'm')) {
-        return NGX_ERROR;
-    }
-
-    given->seconds = (end[1] == 's') ? 1 : 60;
-
-    if (end[-1] == 'r') {
-        end--;
-    }
-
-    given->tokens = ngx_atoi(text->data, end - text->data);
-
-    return given->tokens;
+    return given->seconds && given->tokens >= 1
+           && given->tokens <= NGX_QUEUES_CONF_RATE_MAX
+           ? NULL : "write N/s or N/m, with a number of 1 to 1000000";
 }
 
 

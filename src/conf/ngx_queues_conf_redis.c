@@ -91,7 +91,7 @@ const ngx_command_t  ngx_queues_conf_redis_commands[] = {
       NULL },
 
     { ngx_string("queues_redis_replicas"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_TAKE23,
+      NGX_HTTP_MAIN_CONF|NGX_CONF_2MORE,
       ngx_queues_conf_set_replicas,
       NGX_HTTP_MAIN_CONF_OFFSET,
       0,

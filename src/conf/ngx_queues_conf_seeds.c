@@ -13,43 +13,34 @@ static ngx_int_t ngx_queues_conf_resolve_seed(ngx_conf_t *cf,
     ngx_queues_conf_node_t *seed);
 
 
+static const ngx_queues_param_t  ngx_queues_conf_mode_params[] = {
+    { "standalone", ngx_queues_param_bare,
+      ngx_queues_param_field(ngx_queues_conf_redis_t, mode),
+      .value = NGX_QUEUES_CONF_STANDALONE },
+    { "cluster", ngx_queues_param_bare,
+      ngx_queues_param_field(ngx_queues_conf_redis_t, mode),
+      .value = NGX_QUEUES_CONF_CLUSTER },
+    { "sentinel", ngx_queues_param_text,
+      ngx_queues_param_field(ngx_queues_conf_redis_t, sentinel_name) },
+    { .name = NULL }
+};
+
+
 char *
 ngx_queues_conf_set_redis_mode(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
-    ngx_str_t                *value;
-    ngx_queues_conf_redis_t  *redis;
-
-    ngx_queues_params_check_quotes(cf);
-
-    redis = &qmcf->redis;
-    value = cf->args->elts;
-
-    if (redis->mode != NGX_QUEUES_CONF_MODE_UNSET) {
+    if (qmcf->redis.mode != NGX_QUEUES_CONF_MODE_UNSET) {
         return "is duplicate";
     }
 
-    if (ngx_strcmp(value[1].data, "standalone") == 0) {
-        redis->mode = NGX_QUEUES_CONF_STANDALONE;
+    /* the other two parameters replace it */
 
-    } else if (ngx_strcmp(value[1].data, "cluster") == 0) {
-        redis->mode = NGX_QUEUES_CONF_CLUSTER;
+    qmcf->redis.mode = NGX_QUEUES_CONF_SENTINEL;
 
-    } else if (ngx_queues_conf_parameter(&value[1], "sentinel",
-                                         &redis->sentinel_name))
-    {
-        redis->mode = NGX_QUEUES_CONF_SENTINEL;
-
-    } else {
-        return ngx_queues_conf_invalid(cf,
-                           "invalid \"queues_redis_mode %V\": write "
-                           "\"standalone\", \"cluster\" or \"sentinel=NAME\", "
-                           "with the name from \"sentinel monitor\"",
-                           &value[1]);
-    }
-
-    return NGX_CONF_OK;
+    return ngx_queues_params_read(cf, 1, ngx_queues_conf_mode_params, 0,
+                                  &qmcf->redis);
 }
 
 

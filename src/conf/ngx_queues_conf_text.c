@@ -77,14 +77,6 @@ ngx_queues_conf_after(ngx_str_t *arg, const char *prefix, ngx_str_t *rest)
 
 
 ngx_uint_t
-ngx_queues_conf_parameter(ngx_str_t *arg, const char *name, ngx_str_t *value)
-{
-    return ngx_queues_conf_after(arg, name, value)
-           && ngx_queues_conf_after(value, "=", value) && value->len;
-}
-
-
-ngx_uint_t
 ngx_queues_conf_split_project(ngx_str_t text, ngx_str_t *organization,
     ngx_str_t *project)
 {

@@ -179,8 +179,6 @@ ngx_queues_conf_url_server(ngx_conf_t *cf, ngx_str_t text, ngx_url_t *server)
 ngx_uint_t
 ngx_queues_conf_valid_host(ngx_str_t *host)
 {
-    size_t  i;
-    u_char  ch;
 #if (NGX_HAVE_INET6)
     u_char  addr[16];
 
@@ -189,17 +187,8 @@ ngx_queues_conf_valid_host(ngx_str_t *host)
     }
 #endif
 
-    for (i = 0; i < host->len; i++) {
-        ch = ngx_tolower(host->data[i]);
-
-        if ((ch < 'a' || ch > 'z') && (ch < '0' || ch > '9')
-            && ch != '-' && ch != '_' && (ch != '.' || i == 0))
-        {
-            return 0;
-        }
-    }
-
-    return host->len > 0 && host->len <= NGX_QUEUES_CONF_URL_HOST_MAX;
+    return host->len > 0 && host->len <= NGX_QUEUES_CONF_URL_HOST_MAX
+           && host->data[0] != '.' && ngx_queues_base_consists_of(host, "-_.");
 }
 
 

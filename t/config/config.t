@@ -52,7 +52,7 @@ our @wrong = (
     ['queues_redis unix:;', 'write "unix:PATH" or "HOST:PORT"'],
     ['queues_redis;', 'invalid number of arguments in "queues_redis"'],
     ['queues_redis_database one;', 'specify a database index, such as "0"'],
-    ['queues_redis_database -1;', 'is not a number'],
+    ['queues_redis_database -1;', 'invalid "queues_redis_database -1"'],
     ['queues_redis_database 1; queues_redis_database 1;', 'is duplicate'],
     ["$base queues_redis_user me;",
      'has no password: add "queues_redis_password_file FILE;"'],
@@ -66,13 +66,13 @@ our @wrong = (
     ["$base queues_redis_tls_name redis.test;", 'add "queues_redis_tls on;"'],
     (map { ["$tls queues_redis_tls_name '$_';", 'must be a host name or an IP'] }
         '', '.', '.test', '*.test', 'redis.test:6379', '[::1]'),
-    (map { ["$base queues_$_;", 'but must be between 1 and'] }
+    (map { ["$base queues_$_;", qq{invalid "queues_$_": specify a number of 1 to }] }
         'queen_max_atomic_items 0', 'queen_max_atomic_items 10001',
         'pubsub_max_fanout 20001',
         'pubsub_max_ordered_snapshot 100001'),
-    ["$base queues_pubsub_max_fanout_size 1025m;", 'is 1025m, but must be between 1 and 1024m'],
-    ["$base queues_worker_buffer_limit 64k;", 'is 64k, but must be at least 1m'],
-    ["$base queues_worker_buffer_limit 128;", 'but must be at least 1m'],
+    ["$base queues_pubsub_max_fanout_size 1025m;", '1025m": specify a size of 1 to 1g'],
+    ["$base queues_worker_buffer_limit 64k;", '64k": specify a size of at least 1m'],
+    ["$base queues_worker_buffer_limit 128;", '128": specify a size of at least 1m'],
     ["$base queues_redis_trusted_certificate \$TEST_NGINX_CA;",
      'add "queues_redis_tls on;", or "off" to ignore them'],
     ["$base queues_redis_certificate_key \$TEST_NGINX_CERT;",
@@ -95,7 +95,7 @@ our @wrong = (
             . "$_\": specify a replica count from 1 to 10 and a timeout" ] }
         '0 1s', '11 1s', 'x 1s', '-1 1s', '1 0', '1 soon', '1 -1s',
         'all 0', 'majority 1s'),
-    (map { ["queues_redis_replicas all 1s $_;", "invalid parameter \"$_\""] }
+    (map { ["queues_redis_replicas all 1s $_;", qq{"$_" in "queues_redis_replicas"}] }
         qw/15s node_timeout= node_timeout=0 node_timeout=soon/),
     (map { ["$base $_ node_timeout=5s;", '"node_timeout" applies only to'] }
         'queues_redis_replicas all 1s',

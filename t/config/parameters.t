@@ -37,6 +37,11 @@ my ($schemes) = logged('queues_signature s none') =~ /the schemes are (.*)/;
 # by the source file with the tables: what precedes the parameters
 
 my %starts = (
+    conf => ['queues_redis_replicas all 1s'],
+    conf_seeds => ['queues_redis_mode'],
+    conf_rate => ['queues_rate_limit'],
+    conf_metrics => ['queues_metrics'],
+    api_sqs => ['queues_sqs_api o/p'],
     conf_project_limit => ['queues_project_limit o/p'],
     conf_backlog => ['queues_backlog o/p disk', "queues_backlog_path $dir/files"],
     api_declared_conf => ['queues_queue o/p/other'],
@@ -45,7 +50,7 @@ my %starts = (
     api_verify_directive => [map { "queues_signature s $_" } split /, | and /, $schemes],
 );
 
-my %repeatable = map { $_ => 1 } 'queues_schedule attribute=',
+my %repeatable = map { $_ => 1 } 'queues_schedule attribute=', 'queues_metrics project=',
     map { "queues_enqueue $_=" } qw/header set_header attribute/;
 my %last_wins = map { ("queues_queue $_" => 1) } qw/fifo content_deduplication=/;
 my %may_be_empty = ('queues_enqueue body=' => 1);
@@ -68,6 +73,9 @@ sub check_row {
 
     if ($repeatable{$key}) {
         unlike($twice, qr/duplicate parameter/, "$key repeated");
+
+    } elsif ($directive eq 'queues_redis_mode') {
+        like($twice, qr/invalid number of arguments/, "$key repeated");
 
     } elsif ($last_wins{$key}) {
         like($twice, qr/^\[warn\] \Q$duplicate; the last one applies\E$/m, "$key repeated");
@@ -107,7 +115,7 @@ for my $file (glob "$NgxQueues::Process::top/src/{*,*/*}/*.c") {
     is(scalar keys %directives, $tables, "every table of $unit is tried");
 }
 
-cmp_ok(scalar keys %has_table, '>=', 6, 'the tables are found');
+cmp_ok(scalar keys %has_table, '>=', 12, 'the tables are found');
 
 for my $case (split /\n\n/, do { local $/ = undef; <DATA> }) {
     my ($directive, $expected) = split /\n/, $case =~ s/DIR/$dir/gr =~ s/\n\z//r, 2;
@@ -159,6 +167,14 @@ queues_enqueue o/p/q set_header="Authorization: Bearer hunter2"
 fails
 [emerg] misplaced quotes in "queues_enqueue" become part of the value: replace set_header="..." with "set_header=..."
 
+queues_enqueue o/p/q set_header="Cookie: sid=hunter2" request
+fails
+[emerg] misplaced quotes in "queues_enqueue" become part of the value: replace set_header="..." with "set_header=..."
+
+queues_redis_mode 'standalone"; queues_push "off'
+fails
+[emerg] unknown parameter "standa..." in "queues_redis_mode": use one of standalone, cluster, sentinel=
+
 queues_enqueue o/p/q set_header=Authorization:Bearer hunter2
 fails
 [emerg] unknown parameter after "set_header=" in "queues_enqueue": if the value has spaces, quote the whole parameter, as in "set_header=Authorization:..."
@@ -202,19 +218,19 @@ loads
 queues_redis_replicas all 500ms node_timeout="15s"
 fails
 [warn] misplaced quotes in "queues_redis_replicas" become part of the value: replace node_timeout="15s" with "node_timeout=15s"
-[emerg] invalid parameter "node_timeout="15s"" in "queues_redis_replicas": specify the cluster's cluster-node-timeout, such as "node_timeout=15s"
+[emerg] invalid "node_timeout="15s"" in "queues_redis_replicas": specify the cluster-node-timeout, such as 15s
 
 queues_rate_limit queue="1/s"
 fails
 [warn] misplaced quotes in "queues_rate_limit" become part of the value: replace queue="1/s" with "queue=1/s"
-[emerg] invalid or repeated "queue="1/s"" in "queues_rate_limit": write "queue=N/s", "organization=N/s" and "burst=N" with numbers from 1 to 1000000, or "N/m" for a minute, or "off"
+[emerg] invalid "queue="1/s"" in "queues_rate_limit": write N/s or N/m, with a number of 1 to 1000000
 
 queues_metrics queues="5"
 fails
 [warn] misplaced quotes in "queues_metrics" become part of the value: replace queues="5" with "queues=5"
-[emerg] invalid "queues="5"" of "queues_metrics": specify the maximum number of queues to report, 0 to 10000, such as "queues=500"
+[emerg] invalid "queues="5"" in "queues_metrics": specify a number of 0 to 10000
 
 queues_sqs_api o/p unenforced="store"
 fails
 [warn] misplaced quotes in "queues_sqs_api" become part of the value: replace unenforced="store" with "unenforced=store"
-[emerg] invalid parameter "unenforced="store"" in "queues_sqs_api": write "unenforced=reject" or "unenforced=store"
+[emerg] invalid "unenforced="store"" in "queues_sqs_api": specify reject or store

@@ -40,6 +40,12 @@ reports('retention="1d"',
         '[warn] misplaced quotes in "queues_queue" become part of the value: replace '
         . 'retention="1d" with "retention=1d"',
         '[emerg] invalid "retention="1d"" in "queues_queue": specify a time of 1m to 14d');
+reports('delay=10m retention=300',
+        '[warn] the delay of queue "o/p/q" (10m) is not shorter than its retention (5m), '
+        . 'so sends with that delay are rejected');
+reports('retry=1h,2h retention=90m',
+        '[warn] the retries of queue "o/p/q" take 3h, but its messages expire after 90m: '
+        . 'raise "retention=", or shorten "retry=" or "max_receives="');
 
 # "paused" is a setting that has no name in nginx.conf.
 

@@ -10,24 +10,27 @@ add_block_preprocessor(\&NgxQueues::Env::defaults);
 
 # the parameters, what is said
 
-my $write = ' in "queues_rate_limit": write "queue=N/s", "organization=N/s" and'
-            . ' "burst=N" with numbers from 1 to 1000000, or "N/m" for a'
-            . ' minute, or "off"';
+my $in = 'in "queues_rate_limit"';
 
 our @wrong = (
     ['', 'invalid number of arguments in "queues_rate_limit" directive'],
-    (map { [$_, "invalid or repeated \"$_\"$write"] } qw(
-        on queue queue= queue=5 queue=5s queue=/s queue=5/h queue=5/S queue=0/s
+    (map { [$_, qq{invalid "$_" $in: write N/s or N/m, with a number of 1 to 1000000}] } qw(
+        queue=5 queue=5s queue=/s queue=5/h queue=5/S queue=0/s
         queue=-1/s queue=1.5/s queue=x/s queue=1000001/s queue=99999999999/s
-        organization=0/m queue=r/s queue=5rr/s burst=5/s burst=0 burst= burst=-1
-        burst=1000001 burst=99999999999999999999 rate=5/s Queue=5/s
+        organization=0/m queue=r/s queue=5rr/s queue=5/s/s
     )),
-    ['queue=1/s queue=2/s', "invalid or repeated \"queue=2/s\"$write"],
-    ['organization=1/s organization=1/s',
-     "invalid or repeated \"organization=1/s\"$write"],
-    ['queue=1/s burst=1 burst=2', "invalid or repeated \"burst=2\"$write"],
-    ['off queue=1/s', "invalid or repeated \"off\"$write"],
-    ['queue=1/s off', "invalid or repeated \"off\"$write"],
+    (map { [$_, qq{invalid "$_" $in: specify a number of 1 to 1000000}] } qw(
+        burst=5/s burst=0 burst=-1 burst=1000001 burst=99999999999999999999
+    )),
+    (map { [$_, qq{empty parameter "$_" $in}] } qw(queue queue= burst=)),
+    ['on', qq{unknown parameter "on" $in}],
+    ['rate=5/s', qq{unknown parameter "rate=" $in}],
+    ['Queue=5/s', qq{unknown parameter "Queue=" $in}],
+    ['queue=1/s queue=2/s', qq{duplicate parameter "queue=" $in}],
+    ['organization=1/s organization=1/s', qq{duplicate parameter "organization=" $in}],
+    ['queue=1/s burst=1 burst=2', qq{duplicate parameter "burst=" $in}],
+    ['off queue=1/s', qq{unknown parameter "off" $in}],
+    ['queue=1/s off', qq{unknown parameter "off" $in}],
     ['burst=5', '"queues_rate_limit" has no rate: add "queue=N/s" or'
      . ' "organization=N/s"'],
     ['queue=1/m burst=1441', 'takes more than a day to refill at the "queue" rate:'

@@ -81,7 +81,8 @@ refused({ %valid, QUEUES_BACKLOG => '* disk' }, qr/mount a volume/,
 refused({ %valid, QUEUES_BACKLOG => 'disk' }, qr/QUEUES_BACKLOG must be/,
         'with a backlog mode but no pattern');
 refused({ %valid, QUEUES_REDIS_MODE => 'standalone"; queues_push "off' },
-        qr/invalid "queues_redis_mode standalone";/, 'with a directive in a value');
+        qr/unknown parameter "standa\.\.\." in "queues_redis_mode"/,
+        'with a directive in a value');
 
 mkdir "$dir/private", 0700;
 like((result($container->run({ environment => \%valid,

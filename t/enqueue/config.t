@@ -31,16 +31,16 @@ my ($valid, $output) = check('queues_queue o/p/q fifo content_deduplication=on
 
 ok($valid, 'all parameters at their limits') or diag $output;
 
-for (['retry=1h,2h retention=3h', 10800], ['retry=1h,2h retention=10801'],
-     ['retry=1m,1d max_receives=6 dead_letter=dead', 345660],
+for (['retry=1h,2h retention=3h', '3h'], ['retry=1h,2h retention=10801'],
+     ['retry=1m,1d max_receives=6 dead_letter=dead', '5761m'],
      ['retry=1m,1d max_receives=5 dead_letter=dead'],
      ['retry=1s,1d retention=1m max_receives=2 dead_letter=dead'])
 {
-    my ($parameters, $seconds) = @$_;
+    my ($parameters, $time) = @$_;
 
     ($valid, $output) = check("queues_queue o/p/q push=app $parameters;", '');
-    is_deeply([!!$valid, $output =~ /retries of queue "o.p.q" take (\d+) /],
-              [1, $seconds // ()], "retention warning: $parameters");
+    is_deeply([!!$valid, $output =~ /retries of queue "o.p.q" take (\w+),/],
+              [1, $time // ()], "retention warning: $parameters");
 }
 
 for my $api ('queues_enqueue o/p/q;', 'queues_api;') {

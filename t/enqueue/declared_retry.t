@@ -45,7 +45,7 @@ declare('retry=off');
 is(stored(), 'paused', '"off" removes the policy');
 
 declare('retry=1h retention=1h');
-like($server->error_log, qr/retries of queue "o.p.jobs" take 3600 seconds/,
+like($server->error_log, qr/retries of queue "o.p.jobs" take 1h, but its messages expire after /,
      'declared retries that outlast the retention are logged');
 declare('retention=1m');
 wait_for { $server->error_log =~ /expire after 60\./ };

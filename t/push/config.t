@@ -43,7 +43,7 @@ our @wrong = (
     ["$resolver queues_push_trusted_certificate $dir/text;", qq{"$dir/text"}],
     ['queues_push_allow_localhost yes;', 'it must be "on" or "off"'],
     (map { ["queues_push_max_deliveries $_;",
-            qq{invalid "queues_push_max_deliveries $_": write a number from 1}
+            qq{invalid "queues_push_max_deliveries $_": specify a number of 1}
             . ' to 10000'] }
         qw/0 -1 10001 many/),
     ['queues_push_max_deliveries 1; queues_push_max_deliveries 1;',

@@ -112,7 +112,7 @@ subtest 'a queue that already has such a delay' => sub {
     my $output = $server->test_configuration;
 
     like($server->error_log . $output,
-         qr{\[warn\].*"o/p/late.fifo" \(65 seconds\).*retention \(60 seconds\)},
+         qr{\[warn\].*"o/p/late.fifo" \(65s\).*retention \(1m\)},
          'nginx.conf gets a warning');
     unlike($server->error_log . $output, qr{"o/p/timely"}, 'only for such a queue');
     wait_for { $client->get($_)->{status} == 200 } for $late, "$late.fifo";

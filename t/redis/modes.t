@@ -16,8 +16,9 @@ my $checker = NgxQueues::Server->new(redis => 0, start => 0);
 my $server = NgxQueues::Server->new(redis => 0, start => 0);
 
 for my $case (
-    [ '127.0.0.1:1', 'sentinel', 'write "standalone", "cluster" or' ],
-    [ '127.0.0.1:1', 'sentinel=', 'write "standalone", "cluster" or' ],
+    [ '127.0.0.1:1', 'sentinel', 'write sentinel=VALUE' ],
+    [ '127.0.0.1:1', 'sentinel=', 'write sentinel=VALUE' ],
+    [ '127.0.0.1:1', 'single', 'use one of standalone, cluster, sentinel=' ],
     [ '127.0.0.1:1', 'cluster; queues_redis_mode cluster', 'is duplicate' ],
     [ '127.0.0.1:1 127.0.0.1:2', 'standalone', 'takes one address' ],
     [ '127.0.0.1:1 unix:/a', 'cluster', 'only in standalone mode' ],

@@ -293,4 +293,4 @@ location / { queues_sqs_api o/p unenforced=on; }
 GET /
 --- must_die
 --- error_log
-write "unenforced=reject" or "unenforced=store"
+invalid "unenforced=on" in "queues_sqs_api": specify reject or store

@@ -5,7 +5,20 @@
 #define _NGX_QUEUES_API_DECLARED_H_INCLUDED_
 
 
+#include "../queues/ngx_queues_api_messages.h"
 #include "../queues/ngx_queues_api_subscriptions.h"
+
+
+#define NGX_QUEUES_API_ATTRIBUTE_FLAGS                                        \
+    (NGX_QUEUES_PARAM_REPEATABLE|NGX_QUEUES_PARAM_PAIR|NGX_QUEUES_PARAM_SPACES)
+
+
+/* "attribute=" of queues_enqueue and queues_schedule */
+typedef struct {
+    ngx_str_t                   name;
+    ngx_str_t                   text;
+    ngx_http_complex_value_t   *value;          /* only in queues_enqueue */
+} ngx_queues_api_attribute_param_t;
 
 
 /* a queue in a directive; the strings are those of ngx_queues_api_t */
@@ -49,12 +62,15 @@ struct ngx_queues_api_declared_s {
 
 
 /* Parses that argument of the current directive. */
-ngx_int_t ngx_queues_api_address(ngx_conf_t *cf, ngx_uint_t argument,
+char *ngx_queues_api_address(ngx_conf_t *cf, ngx_uint_t argument,
     ngx_queues_api_address_t *address);
 
-/* Logs the rule that an argument broke, and returns NGX_ERROR. */
-ngx_int_t ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg,
-    const char *rule);
+/* Appends NAME:VALUE to the n attributes.  Returns NULL, or the fix. */
+const char *ngx_queues_api_attribute_param(ngx_str_t *pair,
+    ngx_queues_api_attribute_param_t *attributes, ngx_uint_t *n);
+
+/* Reads printable ASCII of at most "max" characters into an ngx_str_t. */
+ngx_queues_param_reader_t  ngx_queues_api_param_printable;
 
 /* Convert the value of "retry=" or "push_rate=" to its stored form. */
 ngx_queues_param_reader_t  ngx_queues_api_declare_retry;

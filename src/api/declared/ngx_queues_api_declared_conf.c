@@ -1,5 +1,5 @@
 
-/* Parses and checks queues_queue. */
+/* Parses and checks queues_queue, and what other directives share with it. */
 
 #include "ngx_queues_api_declared.h"
 #include "../../base/message/ngx_queues_base_queue_name.h"
@@ -69,17 +69,56 @@ const ngx_command_t  ngx_queues_api_declared_commands[] = {
 };
 
 
-ngx_int_t
-ngx_queues_api_parameter_error(ngx_conf_t *cf, ngx_str_t *arg, const char *rule)
+const char *
+ngx_queues_api_attribute_param(ngx_str_t *pair,
+    ngx_queues_api_attribute_param_t *attributes, ngx_uint_t *n)
 {
-    ngx_conf_log_error(NGX_LOG_EMERG, cf, 0, "invalid \"%V\" in \"%V\": %s",
-                       arg, cf->args->elts, rule);
+    ngx_uint_t                        i;
+    ngx_queues_api_attribute_param_t  added = { .text = *pair };
+    ngx_queues_base_json_value_t      empty = { NGX_QUEUES_BASE_JSON_STRING,
+                                                ngx_string("") };
 
-    return NGX_ERROR;
+    if (ngx_queues_base_word(&added.text, ':', &added.name) != NGX_OK
+        || added.text.len == 0)
+    {
+        return "write attribute=NAME:VALUE";
+    }
+
+    /* the first check excludes escapes, which the second would decode */
+
+    if (!ngx_queues_base_consists_of(&added.name, "_.-")
+        || ngx_queues_api_attribute_error(&added.name, &empty))
+    {
+        return "use a name of 1 to 128 letters, digits, \"_\", \".\" or \"-\", "
+               "with no \"ezgh.\" prefix";
+    }
+
+    if (*n == NGX_QUEUES_API_ATTRIBUTES_MAX) {
+        return "specify at most 10 attributes";
+    }
+
+    for (i = 0; i < *n; i++) {
+        if (ngx_queues_same_name(&attributes[i].name, &added.name)) {
+            return "another \"attribute=\" has this name; remove one";
+        }
+    }
+
+    attributes[(*n)++] = added;
+
+    return NULL;
 }
 
 
-ngx_int_t
+const char *
+ngx_queues_api_param_printable(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *field)
+{
+    return ngx_queues_api_printable(value, param->max)
+           ? ngx_queues_param_text(cf, param, value, field) : param->fix;
+}
+
+
+char *
 ngx_queues_api_address(ngx_conf_t *cf, ngx_uint_t argument,
     ngx_queues_api_address_t *address)
 {
@@ -97,19 +136,20 @@ ngx_queues_api_address(ngx_conf_t *cf, ngx_uint_t argument,
         || !ngx_queues_conf_is_name(&names[1])
         || ngx_queues_base_queue_name_check(&names[2], &suffix) != NGX_OK)
     {
-        return ngx_queues_api_parameter_error(cf, &address->path,
+        return ngx_queues_conf_reject(cf, &address->path,
                           "write ORGANIZATION/PROJECT/QUEUE, with at most 64, "
                           "64 and 80 letters, digits, \"_\" or \"-\"");
     }
 
     if (ngx_queues_format(cf->pool, &address->ref, "n%V", &names[2]) != NGX_OK)
     {
-        return NGX_ERROR;
+        return NGX_CONF_ERROR;
     }
 
     return ngx_queues_format(cf->pool, &address->root,
                              NGX_QUEUES_STORE_ROOT_PREFIX "%V/%V}",
-                             &names[0], &names[1]);
+                             &names[0], &names[1])
+           == NGX_OK ? NGX_CONF_OK : NGX_CONF_ERROR;
 }
 
 
@@ -118,13 +158,14 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
+    u_char                      times[2][NGX_QUEUES_PARAM_AMOUNT_LEN];
     int64_t                     delay, retention;
     ngx_queues_api_declared_t  *declared;
 
     declared = ngx_pcalloc(cf->pool, sizeof(ngx_queues_api_declared_t));
 
     if (declared == NULL
-        || ngx_queues_api_address(cf, 1, &declared->address) != NGX_OK)
+        || ngx_queues_api_address(cf, 1, &declared->address) != NGX_CONF_OK)
     {
         return NGX_CONF_ERROR;
     }
@@ -143,7 +184,7 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     declared->target.concurrency = -1;
 
     if (ngx_queues_params_read(cf, 2, ngx_queues_api_queue_params, 0, declared)
-        != NGX_OK)
+        != NGX_CONF_OK)
     {
         return NGX_CONF_ERROR;
     }
@@ -162,10 +203,11 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     if (retention >= 0 && delay >= retention) {
         ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
-                           "the delay of queue \"%V\" (%L seconds) is not "
-                           "shorter than its retention (%L seconds), so sends "
-                           "with that delay are rejected",
-                           &declared->address.path, delay, retention);
+                           "the delay of queue \"%V\" (%s) is not shorter than "
+                           "its retention (%s), so sends with that delay are "
+                           "rejected", &declared->address.path,
+                           ngx_queues_param_print_time(times[0], delay),
+                           ngx_queues_param_print_time(times[1], retention));
     }
 
     declared->qmcf = qmcf;

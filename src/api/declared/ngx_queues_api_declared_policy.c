@@ -34,24 +34,6 @@ ngx_queues_api_declare_retry(ngx_conf_t *cf, const ngx_queues_param_t *param,
 }
 
 
-/* a time, or only its unit, as in "100/m" */
-
-static ngx_int_t
-ngx_queues_api_rate_period(ngx_str_t *text)
-{
-    u_char     one[2] = "1";
-    ngx_str_t  period = { sizeof(one), one };
-
-    if (text->len != 1 || text->data[0] <= '9') {
-        return ngx_parse_time(text, 1);
-    }
-
-    one[1] = text->data[0];
-
-    return ngx_parse_time(&period, 1);
-}
-
-
 const char *
 ngx_queues_api_declare_rate(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_str_t *value, void *stored)
@@ -68,8 +50,16 @@ ngx_queues_api_declare_rate(ngx_conf_t *cf, const ngx_queues_param_t *param,
             requests.len--;
         }
 
+        /* a period can be only its unit, as in "100/m" */
+
+        if (value->len == 1 && value->data[0] > '9'
+            && ngx_queues_format(cf->temp_pool, value, "1%V", value) != NGX_OK)
+        {
+            return NGX_CONF_ERROR;
+        }
+
         rate.requests = ngx_atoi(requests.data, requests.len);
-        rate.period = ngx_queues_api_rate_period(value);
+        rate.period = ngx_parse_time(value, 1);
 
         if (rate.requests < 1
             || rate.requests > NGX_QUEUES_STORE_RATE_REQUESTS_MAX
@@ -127,6 +117,7 @@ void
 ngx_queues_api_declared_check_retry(ngx_conf_t *cf,
     ngx_queues_api_declared_t *declared)
 {
+    u_char                       times[2][NGX_QUEUES_PARAM_AMOUNT_LEN];
     int64_t                      span;
     ngx_uint_t                   i, retries;
     ngx_queues_store_retry_t     retry;
@@ -152,10 +143,12 @@ ngx_queues_api_declared_check_retry(ngx_conf_t *cf,
         declared->retry_warned = (declared->push.len == 0);
 
         ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
-                           "the retries of queue \"%V\" take %L seconds, but "
-                           "its messages expire after %L: raise "
-                           "\"retention=\", or shorten \"retry=\" or "
-                           "\"max_receives=\"",
-                           &declared->address.path, span, settings.retention);
+                           "the retries of queue \"%V\" take %s, but its "
+                           "messages expire after %s: raise \"retention=\", or "
+                           "shorten \"retry=\" or \"max_receives=\"",
+                           &declared->address.path,
+                           ngx_queues_param_print_time(times[0], span),
+                           ngx_queues_param_print_time(times[1],
+                                                       settings.retention));
     }
 }

@@ -5,7 +5,6 @@
 #define _NGX_QUEUES_API_ENQUEUE_H_INCLUDED_
 
 
-#include "../declared/ngx_queues_api_attribute_param.h"
 #include "../declared/ngx_queues_api_declared.h"
 #include "../queues/ngx_queues_api_messages.h"
 #include "../../base/message/ngx_queues_base_request.h"

@@ -264,7 +264,7 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     enqueue = &directive->enqueue;
     reply = &directive->reply;
 
-    if (ngx_queues_api_address(cf, 1, &enqueue->address) != NGX_OK
+    if (ngx_queues_api_address(cf, 1, &enqueue->address) != NGX_CONF_OK
         || ngx_array_init(&enqueue->headers, cf->pool, 4, sizeof(ngx_str_t))
            != NGX_OK
         || ngx_array_init(&enqueue->set_headers, cf->pool, 1,
@@ -283,7 +283,7 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     if (ngx_queues_params_read(cf, 2, ngx_queues_api_enqueue_params, 0,
                                directive)
-        != NGX_OK)
+        != NGX_CONF_OK)
     {
         return NGX_CONF_ERROR;
     }
@@ -333,29 +333,6 @@ ngx_queues_api_enqueue_undeclared(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 }
 
 
-static void
-ngx_queues_api_enqueue_check_target(ngx_conf_t *cf,
-    ngx_queues_conf_main_t *qmcf, ngx_queues_api_declared_t *queue)
-{
-    ngx_uint_t                 i;
-    ngx_queues_conf_target_t  *targets;
-
-    targets = qmcf->push.targets.elts;
-
-    for (i = 0; i < qmcf->push.targets.nelts; i++) {
-        if (ngx_queues_same_name(&targets[i].name, &queue->push)
-            && !targets[i].unwrap)
-        {
-            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
-                          "\"queues_enqueue %V\" has \"request\", but target "
-                          "\"%V\" gets JSON batches: add \"unwrap\" to it to "
-                          "replay the requests",
-                          &queue->address.path, &queue->push);
-        }
-    }
-}
-
-
 /* whether a constant "delay=" is too long for a declared "retention=" */
 
 static ngx_uint_t
@@ -394,7 +371,13 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             ngx_queues_api_enqueue_undeclared(cf, qmcf, &enqueue->address);
 
         } else if (enqueue->request) {
-            ngx_queues_api_enqueue_check_target(cf, qmcf, declared);
+            if (declared->push.len && !declared->unwrap) {
+                ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                              "\"queues_enqueue %V\" has \"request\", but "
+                              "target \"%V\" gets JSON batches: add \"unwrap\" "
+                              "to it to replay the requests",
+                              &declared->address.path, &declared->push);
+            }
 
             if (declared->settings.max_bytes < 0) {
                 declared->settings.max_bytes = NGX_QUEUES_STORE_MAX_BYTES_MAX;

@@ -15,8 +15,13 @@
     (((slots) & ngx_queues_base_slot_bit(slot)) ? (flag) : 0)
 
 
-static const char  ngx_queues_api_signature_untimed[] =
-    "\"text=\" must have {time}, or the timestamp is not signed";
+/* a reader without a field takes this for its first member */
+typedef struct {
+    ngx_queues_conf_signature_t  signature;
+    ngx_flag_t                   base64_key;
+    ngx_flag_t                   base64_mac;
+    ngx_flag_t                   msec;
+} ngx_queues_api_signature_directive_t;
 
 
 /* reads up to max lines, without comments; returns like a reader */
@@ -64,11 +69,15 @@ static const char *
 ngx_queues_api_signature_secrets(ngx_conf_t *cf,
     const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
-    ngx_queues_conf_signature_t *signature = conf;
-    ngx_queues_base_signer_t *signer = &signature->signer;
+    ngx_queues_api_signature_directive_t *given = conf;
+    ngx_queues_base_signer_t *signer = &given->signature.signer;
 
     ngx_uint_t   i;
     const char  *rule;
+
+    if (given->base64_key) {
+        signer->scheme.flags |= NGX_QUEUES_BASE_SCHEME_BASE64_KEY;
+    }
 
     rule = ngx_queues_api_signature_lines(cf, param, value, signer->secrets,
                                           NGX_QUEUES_BASE_SCHEME_SECRETS,
@@ -86,21 +95,6 @@ ngx_queues_api_signature_secrets(ngx_conf_t *cf,
     }
 
     return rule;
-}
-
-
-static const char *
-ngx_queues_api_signature_key(ngx_conf_t *cf, const ngx_queues_param_t *param,
-    ngx_str_t *value, void *conf)
-{
-    ngx_queues_conf_signature_t *signature = conf;
-
-    if (ngx_queues_text_is(value, "base64")) {
-        signature->signer.scheme.flags |= NGX_QUEUES_BASE_SCHEME_BASE64_KEY;
-        return NULL;
-    }
-
-    return ngx_queues_text_is(value, "text") ? NULL : "specify text or base64";
 }
 
 
@@ -178,28 +172,11 @@ ngx_queues_api_signature_keys(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
 static const char *
 ngx_queues_api_signature_verify_token(ngx_conf_t *cf,
-    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
+    const ngx_queues_param_t *param, ngx_str_t *value, void *field)
 {
-    ngx_queues_conf_signature_t *signature = conf;
-
     ngx_uint_t  n;
 
-    return ngx_queues_api_signature_lines(cf, param, value,
-                                          &signature->verify_token, 1, &n);
-}
-
-
-static const char *
-ngx_queues_api_signature_tolerance(ngx_conf_t *cf,
-    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
-{
-    ngx_queues_conf_signature_t *signature = conf;
-
-    if (!(signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP)) {
-        return ngx_queues_api_signature_untimed;
-    }
-
-    return ngx_queues_param_seconds(cf, param, value, &signature->tolerance);
+    return ngx_queues_api_signature_lines(cf, param, value, field, 1, &n);
 }
 
 
@@ -248,10 +225,6 @@ ngx_queues_api_signature_time_header(ngx_conf_t *cf,
     ngx_queues_conf_signature_t *signature = conf;
     ngx_queues_base_scheme_t *scheme = &signature->signer.scheme;
 
-    if (!(scheme->flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP)) {
-        return ngx_queues_api_signature_untimed;
-    }
-
     if (scheme->format.has_time) {
         return "\"format=\" already has {time}";
     }
@@ -266,25 +239,6 @@ ngx_queues_api_signature_time_header(ngx_conf_t *cf,
 
     return ngx_queues_api_enqueue_header_name(cf, value,
                             &scheme->headers[NGX_QUEUES_BASE_TIMESTAMP_HEADER]);
-}
-
-
-static const char *
-ngx_queues_api_signature_time_unit(ngx_conf_t *cf,
-    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
-{
-    ngx_queues_conf_signature_t *signature = conf;
-
-    if (!(signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP)) {
-        return ngx_queues_api_signature_untimed;
-    }
-
-    if (ngx_queues_text_is(value, "ms")) {
-        signature->signer.scheme.flags |= NGX_QUEUES_BASE_SCHEME_MSEC;
-        return NULL;
-    }
-
-    return ngx_queues_text_is(value, "s") ? NULL : "specify s or ms";
 }
 
 
@@ -324,60 +278,22 @@ ngx_queues_api_signature_format(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_queues_conf_signature_t *signature = conf;
     ngx_queues_base_scheme_t *scheme = &signature->signer.scheme;
 
-    const char  *rule;
-
     if (scheme->format.mac.prefix.len) {
         return "it replaces \"prefix=\", so specify only one of them";
     }
 
-    rule = ngx_queues_base_format_parse(value, &scheme->format);
-
-    if (rule == NULL
-        && scheme->format.has_time
-        && !(scheme->flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP))
-    {
-        return ngx_queues_api_signature_untimed;
-    }
-
-    return rule;
+    return ngx_queues_base_format_parse(value, &scheme->format);
 }
 
 
-static const char *
-ngx_queues_api_signature_encoding(ngx_conf_t *cf,
-    const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
-{
-    ngx_queues_conf_signature_t *signature = conf;
-
-    if (ngx_queues_text_is(value, "base64")) {
-        signature->signer.scheme.flags |= NGX_QUEUES_BASE_SCHEME_BASE64;
-        return NULL;
-    }
-
-    return ngx_queues_text_is(value, "hex") ? NULL : "specify hex or base64";
-}
-
-
-static const char *
-ngx_queues_api_signature_prefix(ngx_conf_t *cf, const ngx_queues_param_t *param,
-    ngx_str_t *value, void *conf)
-{
-    ngx_queues_conf_signature_t *signature = conf;
-
-    if (!ngx_queues_api_printable(value, NGX_QUEUES_BASE_SCHEME_PREFIX)) {
-        return "specify at most 64 printable ASCII characters";
-    }
-
-    signature->signer.scheme.format.mac.prefix = *value;
-
-    return NULL;
-}
-
+#define ngx_queues_api_signature_field(member)                                \
+    ngx_queues_param_field(ngx_queues_api_signature_directive_t, member)
 
 /* read in this order, because a parameter may depend on earlier ones */
 
 static const ngx_queues_param_t  ngx_queues_api_signature_params[] = {
-    { "key", ngx_queues_api_signature_key,
+    { "key", ngx_queues_param_word, ngx_queues_api_signature_field(base64_key),
+      .words = (const char *const []) { "text", "base64", NULL },
       .only = NGX_QUEUES_BASE_SCHEME_CUSTOM,
       .except = NGX_QUEUES_BASE_SCHEME_PUBLIC },
     { "secret_file", ngx_queues_api_signature_secrets,
@@ -388,10 +304,11 @@ static const ngx_queues_param_t  ngx_queues_api_signature_params[] = {
       .only = NGX_QUEUES_BASE_SCHEME_PUBLIC },
     { "text", ngx_queues_api_signature_text, .flags = NGX_QUEUES_PARAM_SPACES,
       .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
-    { "tolerance", ngx_queues_api_signature_tolerance,
-      .size = sizeof(time_t), .min = 1,
+    { "tolerance", ngx_queues_param_seconds,
+      ngx_queues_api_signature_field(signature.tolerance), .min = 1,
       .only = NGX_QUEUES_BASE_SCHEME_TIMESTAMP|NGX_QUEUES_BASE_SCHEME_CUSTOM },
     { "verify_token_file", ngx_queues_api_signature_verify_token,
+      ngx_queues_api_signature_field(signature.verify_token),
       .only = NGX_QUEUES_BASE_SCHEME_META },
     { "url", ngx_queues_api_signature_url,
       .only = NGX_QUEUES_BASE_SCHEME_URL|NGX_QUEUES_BASE_SCHEME_CUSTOM },
@@ -399,22 +316,61 @@ static const ngx_queues_param_t  ngx_queues_api_signature_params[] = {
       .flags = NGX_QUEUES_PARAM_REQUIRED,
       .only = NGX_QUEUES_BASE_SCHEME_TOKEN|NGX_QUEUES_BASE_SCHEME_CUSTOM },
     { "algorithm", ngx_queues_param_word,
-      ngx_queues_param_field(ngx_queues_conf_signature_t, signer.scheme.digest),
+      ngx_queues_api_signature_field(signature.signer.scheme.digest),
       .words = ngx_queues_base_digests,
       .only = NGX_QUEUES_BASE_SCHEME_CUSTOM,
       .except = NGX_QUEUES_BASE_SCHEME_PUBLIC },
-    { "encoding", ngx_queues_api_signature_encoding,
+    { "encoding", ngx_queues_param_word,
+      ngx_queues_api_signature_field(base64_mac),
+      .words = (const char *const []) { "hex", "base64", NULL },
       .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
-    { "prefix", ngx_queues_api_signature_prefix,
+    { "prefix", ngx_queues_api_param_printable,
+      ngx_queues_api_signature_field(signature.signer.scheme.format.mac.prefix),
+      .max = NGX_QUEUES_BASE_SCHEME_PREFIX,
+      .fix = "specify at most 64 printable ASCII characters",
       .flags = NGX_QUEUES_PARAM_SPACES, .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
     { "format", ngx_queues_api_signature_format,
       .flags = NGX_QUEUES_PARAM_SPACES, .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
     { "time_header", ngx_queues_api_signature_time_header,
       .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
-    { "time_unit", ngx_queues_api_signature_time_unit,
+    { "time_unit", ngx_queues_param_word, ngx_queues_api_signature_field(msec),
+      .words = (const char *const []) { "s", "ms", NULL },
       .only = NGX_QUEUES_BASE_SCHEME_CUSTOM },
     { .name = NULL }
 };
+
+
+/* sets the default tolerance; returns NGX_CONF_OK or the broken rule */
+
+static char *
+ngx_queues_api_signature_check_time(ngx_queues_api_signature_directive_t *given)
+{
+    ngx_queues_base_scheme_t *scheme = &given->signature.signer.scheme;
+
+    ngx_uint_t  is_sent;
+
+    is_sent = scheme->format.has_time
+              || scheme->headers[NGX_QUEUES_BASE_TIMESTAMP_HEADER].len;
+
+    if (scheme->flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP) {
+        if (!is_sent) {
+            return "has {time} in \"text=\", so it needs \"time_header=\", or "
+                   "{time} in \"format=\"";
+        }
+
+    } else if (is_sent || given->signature.tolerance
+               || given->msec != NGX_CONF_UNSET)
+    {
+        return "has a parameter about the timestamp, so \"text=\" must have "
+               "{time}, or the timestamp is not signed";
+    }
+
+    if (given->signature.tolerance == 0) {
+        given->signature.tolerance = NGX_QUEUES_API_TOLERANCE;
+    }
+
+    return NGX_CONF_OK;
+}
 
 
 char *
@@ -422,10 +378,11 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
-    ngx_str_t                       *args;
-    ngx_queues_conf_signing_t       *signing;
-    ngx_queues_conf_signature_t     *signature;
-    const ngx_queues_base_scheme_t  *scheme;
+    ngx_str_t                             *args;
+    ngx_queues_conf_signing_t             *signing;
+    ngx_queues_conf_signature_t           *signature;
+    const ngx_queues_base_scheme_t        *scheme;
+    ngx_queues_api_signature_directive_t  *given;
 
     args = cf->args->elts;
     signing = &qmcf->push.signing;
@@ -433,9 +390,8 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     if (ngx_queues_base_name_check(&args[1], NGX_QUEUES_CONF_SIGNATURE_NAME_MAX)
         != NGX_OK)
     {
-        (void) ngx_queues_api_parameter_error(cf, &args[1],
+        return ngx_queues_conf_reject(cf, &args[1],
                         "a name has 1 to 64 letters, digits, \"_\" or \"-\"");
-        return NGX_CONF_ERROR;
     }
 
     if (ngx_queues_conf_signature(signing, &args[1])) {
@@ -445,41 +401,36 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     scheme = ngx_queues_base_scheme_find(&args[2]);
 
     if (scheme == NULL) {
-        (void) ngx_queues_api_parameter_error(cf, &args[2],
+        return ngx_queues_conf_reject(cf, &args[2],
                         "the schemes are github, stripe, slack, shopify, meta, "
                         "standard, svix, twilio, zoom, token, hmac and "
                         "public_key");
+    }
+
+    given = ngx_pcalloc(cf->pool, sizeof(*given));
+    if (given == NULL) {
         return NGX_CONF_ERROR;
     }
 
-    signature = ngx_pcalloc(cf->pool, sizeof(ngx_queues_conf_signature_t));
-    if (signature == NULL) {
-        return NGX_CONF_ERROR;
-    }
+    given->msec = NGX_CONF_UNSET;
 
+    signature = &given->signature;
     signature->name = args[1];
     signature->signer.scheme = *scheme;
-    signature->tolerance = NGX_QUEUES_API_TOLERANCE;
 
     signature->next = signing->signatures;
     signing->signatures = signature;
 
     if (ngx_queues_params_read(cf, 3, ngx_queues_api_signature_params,
-                               scheme->flags|NGX_QUEUES_API_VARIANT, signature)
-        != NGX_OK)
+                               scheme->flags|NGX_QUEUES_API_VARIANT, given)
+        != NGX_CONF_OK)
     {
         return NGX_CONF_ERROR;
     }
 
-    scheme = &signature->signer.scheme;
+    signature->signer.scheme.flags |=
+        (given->base64_mac ? NGX_QUEUES_BASE_SCHEME_BASE64 : 0)
+        | (given->msec == 1 ? NGX_QUEUES_BASE_SCHEME_MSEC : 0);
 
-    if ((scheme->flags & NGX_QUEUES_BASE_SCHEME_TIMESTAMP)
-        && !scheme->format.has_time
-        && scheme->headers[NGX_QUEUES_BASE_TIMESTAMP_HEADER].len == 0)
-    {
-        return "has {time} in \"text=\", so it needs \"time_header=\", or "
-               "{time} in \"format=\"";
-    }
-
-    return NGX_CONF_OK;
+    return ngx_queues_api_signature_check_time(given);
 }

@@ -21,7 +21,6 @@
 static ngx_uint_t
 ngx_queues_api_lint_is_assignment(ngx_str_t value)
 {
-    size_t     i;
     ngx_str_t  name;
 
     (void) ngx_queues_conf_after(&value, "export ", &value);
@@ -36,16 +35,11 @@ ngx_queues_api_lint_is_assignment(ngx_str_t value)
 
     /* a random password can have "=" too, but rarely after only capitals */
 
-    for (i = 0; i < name.len; i++) {
-        if (name.data[i] >= 'a' && name.data[i] <= 'z'
-            && !ngx_queues_api_lint_has(&name, "_"))
-        {
-            return 0;
-        }
-    }
-
     return name.len >= NGX_QUEUES_API_LINT_NAME_MIN
-           && ngx_queues_base_consists_of(&name, "_");
+           && ngx_queues_base_consists_of(&name, "_")
+           && (ngx_queues_api_lint_has(&name, "_")
+               || strcspn((char *) name.data, "abcdefghijklmnopqrstuvwxyz=")
+                  >= name.len);
 }
 
 

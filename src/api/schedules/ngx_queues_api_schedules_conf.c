@@ -2,7 +2,6 @@
 /* Parses and checks queues_schedule. */
 
 #include "ngx_queues_api_schedules.h"
-#include "../declared/ngx_queues_api_attribute_param.h"
 #include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 #include "../../conf/ngx_queues_conf_time_zone.h"
@@ -13,12 +12,9 @@
 
 /* an omitted parameter is empty or 0 */
 typedef struct {
-    ngx_queues_base_cron_t            cron;
+    ngx_queues_api_schedule_t         schedule;
     ngx_str_t                         expression;
-    time_t                            every;
-    ngx_str_t                         time_zone;
     ngx_str_t                         body;
-    ngx_str_t                         group_id;
     ngx_str_t                         uri;
     ngx_flag_t                        skip_overlap;
     ngx_queues_api_attribute_param_t  attributes[NGX_QUEUES_API_ATTRIBUTES_MAX];
@@ -47,7 +43,48 @@ ngx_queues_api_schedule_cron(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
     given->expression = *value;
 
-    return ngx_queues_base_cron_parse(&given->cron, value);
+    return ngx_queues_base_cron_parse(&given->schedule.cron, value);
+}
+
+
+/* schedules of one time zone share its table */
+
+static const char *
+ngx_queues_api_schedule_zone(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *name, void *field)
+{
+    ngx_queues_api_schedule_t *schedule = field;
+
+    ngx_uint_t                  i;
+    ngx_queues_conf_main_t     *qmcf;
+    ngx_queues_api_schedule_t  *others;
+
+    if (schedule->cron.every) {
+        return "it needs \"cron=\", because \"every=\" runs at multiples of "
+               "Unix time";
+    }
+
+    /* UTC needs no tzdata */
+
+    if (ngx_queues_text_is(name, "UTC")) {
+        return NULL;
+    }
+
+    schedule->time_zone = *name;
+
+    qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
+    others = qmcf->schedules.elts;
+
+    for (i = 0; i < qmcf->schedules.nelts; i++) {
+        if (ngx_queues_same_name(&others[i].time_zone, name)) {
+            schedule->cron.zone = others[i].cron.zone;
+            return NULL;
+        }
+    }
+
+    schedule->cron.zone = ngx_queues_conf_time_zone(cf, name);
+
+    return schedule->cron.zone ? NULL : NGX_CONF_ERROR;
 }
 
 
@@ -85,16 +122,6 @@ ngx_queues_api_schedule_attribute(ngx_conf_t *cf,
 
 
 static const char *
-ngx_queues_api_schedule_group(ngx_conf_t *cf, const ngx_queues_param_t *param,
-    ngx_str_t *value, void *field)
-{
-    return ngx_queues_api_printable(value, NGX_QUEUES_API_ID_MAX)
-           ? ngx_queues_param_text(cf, param, value, field)
-           : "specify 1 to 128 printable ASCII characters";
-}
-
-
-static const char *
 ngx_queues_api_schedule_uri(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_str_t *value, void *field)
 {
@@ -113,16 +140,19 @@ ngx_queues_api_schedule_uri(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
 static const ngx_queues_param_t  ngx_queues_api_schedule_params[] = {
     { "cron", ngx_queues_api_schedule_cron, .flags = NGX_QUEUES_PARAM_SPACES },
-    { "every", ngx_queues_param_seconds, ngx_queues_api_schedule_field(every),
+    { "every", ngx_queues_param_seconds,
+      ngx_queues_api_schedule_field(schedule.cron.every),
       .min = 1, .max = NGX_QUEUES_API_EVERY_MAX },
-    { "time_zone", ngx_queues_param_text,
-      ngx_queues_api_schedule_field(time_zone) },
+    { "time_zone", ngx_queues_api_schedule_zone,
+      ngx_queues_api_schedule_field(schedule) },
     { "body", ngx_queues_api_schedule_body, ngx_queues_api_schedule_field(body),
       .flags = NGX_QUEUES_PARAM_SPACES },
     { "attribute", ngx_queues_api_schedule_attribute,
       .flags = NGX_QUEUES_API_ATTRIBUTE_FLAGS },
-    { "group_id", ngx_queues_api_schedule_group,
-      ngx_queues_api_schedule_field(group_id) },
+    { "group_id", ngx_queues_api_param_printable,
+      ngx_queues_api_schedule_field(schedule.call.group),
+      .max = NGX_QUEUES_API_ID_MAX,
+      .fix = "specify 1 to 128 printable ASCII characters" },
     { "uri", ngx_queues_api_schedule_uri, ngx_queues_api_schedule_field(uri) },
     { "overlap", ngx_queues_param_word,
       ngx_queues_api_schedule_field(skip_overlap),
@@ -131,82 +161,26 @@ static const ngx_queues_param_t  ngx_queues_api_schedule_params[] = {
 };
 
 
-/* schedules of one time zone share its table */
-
-static ngx_int_t
-ngx_queues_api_schedule_zone(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
-    ngx_queues_base_cron_t *cron, ngx_str_t *name)
-{
-    ngx_uint_t                  i;
-    ngx_queues_api_schedule_t  *schedules;
-
-    /* UTC needs no tzdata */
-
-    if (name->len == 0 || ngx_queues_text_is(name, "UTC")) {
-        ngx_str_set(name, "");
-        return NGX_OK;
-    }
-
-    schedules = qmcf->schedules.elts;
-
-    for (i = 0; i < qmcf->schedules.nelts; i++) {
-        if (ngx_queues_same_name(&schedules[i].time_zone, name)) {
-            cron->zone = schedules[i].cron.zone;
-            return NGX_OK;
-        }
-    }
-
-    cron->zone = ngx_queues_conf_time_zone(cf, name);
-
-    return cron->zone ? NGX_OK : NGX_ERROR;
-}
-
-
-static ngx_int_t
-ngx_queues_api_schedule_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
-    ngx_queues_api_schedule_t *schedule,
-    ngx_queues_api_schedule_parameters_t *given)
+static char *
+ngx_queues_api_schedule_timing(ngx_conf_t *cf,
+    ngx_queues_api_schedule_t *schedule, ngx_str_t *expression)
 {
     uint32_t  checksum;
 
-    if ((given->expression.len > 0) == (given->every > 0)) {
-        return ngx_queues_api_parameter_error(cf, &schedule->name,
-                                    "specify either \"cron=\" or \"every=\"");
-    }
-
-    if (given->every) {
-        if (given->time_zone.len) {
-            (void) ngx_queues_conf_invalid(cf, "invalid \"time_zone=%V\" in "
-                       "\"queues_schedule\": it needs \"cron=\", because "
-                       "\"every=\" runs at multiples of Unix time",
-                       &given->time_zone);
-            return NGX_ERROR;
-        }
-
-        schedule->cron.every = given->every;
-        schedule->call.timing = given->every;
-
-        return NGX_OK;
-    }
-
-    schedule->cron = given->cron;
-    schedule->time_zone = given->time_zone;
-
-    if (ngx_queues_api_schedule_zone(cf, qmcf, &schedule->cron,
-                                     &schedule->time_zone)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
+    if ((expression->len > 0) == (schedule->cron.every > 0)) {
+        return ngx_queues_conf_reject(cf, &schedule->name,
+                                      "specify either \"cron=\" or \"every=\"");
     }
 
     ngx_crc32_init(checksum);
-    ngx_crc32_update(&checksum, given->expression.data, given->expression.len);
+    ngx_crc32_update(&checksum, expression->data, expression->len);
     ngx_crc32_update(&checksum, schedule->time_zone.data,
                      schedule->time_zone.len);
 
-    schedule->call.timing = checksum;
+    schedule->call.timing = schedule->cron.every ? schedule->cron.every
+                                                 : checksum;
 
-    return NGX_OK;
+    return NGX_CONF_OK;
 }
 
 
@@ -214,21 +188,18 @@ ngx_queues_api_schedule_timing(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
 
 static ngx_int_t
 ngx_queues_api_schedule_message(ngx_conf_t *cf,
-    ngx_queues_api_schedule_t *schedule,
     ngx_queues_api_schedule_parameters_t *given)
 {
-    ngx_uint_t                 i;
-    ngx_queues_json_t          out;
-    ngx_queues_store_offer_t  *call;
+    ngx_queues_store_offer_t *call = &given->schedule.call;
 
-    call = &schedule->call;
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
 
     if (given->body.len == 0) {
         ngx_str_set(&given->body, "{}");
     }
 
     call->length = given->body.len;
-    call->group = given->group_id;
     call->skip_overlap = given->skip_overlap;
 
     ngx_queues_json_init(&out, cf->pool, given->body.len);
@@ -283,7 +254,7 @@ ngx_queues_api_schedule_finish(ngx_conf_t *cf,
 }
 
 
-static ngx_int_t
+static char *
 ngx_queues_api_schedule_add(ngx_conf_t *cf, ngx_array_t *all,
     ngx_queues_api_schedule_t *schedule)
 {
@@ -300,12 +271,12 @@ ngx_queues_api_schedule_add(ngx_conf_t *cf, ngx_array_t *all,
         }
 
         if (ngx_queues_same_name(&others[i].name, &schedule->name)) {
-            return ngx_queues_api_parameter_error(cf, &schedule->name,
+            return ngx_queues_conf_reject(cf, &schedule->name,
                                        "the name is duplicate for this queue");
         }
 
         if (++count > NGX_QUEUES_STORE_SCHEDULES_MAX) {
-            return ngx_queues_api_parameter_error(cf, &schedule->name,
+            return ngx_queues_conf_reject(cf, &schedule->name,
                                        "a queue has at most 100 schedules");
         }
     }
@@ -314,17 +285,17 @@ ngx_queues_api_schedule_add(ngx_conf_t *cf, ngx_array_t *all,
         && ngx_array_init(all, cf->pool, 4, sizeof(ngx_queues_api_schedule_t))
            != NGX_OK)
     {
-        return NGX_ERROR;
+        return NGX_CONF_ERROR;
     }
 
     added = ngx_array_push(all);
     if (added == NULL) {
-        return NGX_ERROR;
+        return NGX_CONF_ERROR;
     }
 
     *added = *schedule;
 
-    return NGX_OK;
+    return NGX_CONF_OK;
 }
 
 
@@ -334,43 +305,39 @@ ngx_queues_api_schedule_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     ngx_queues_conf_main_t *qmcf = conf;
 
     ngx_str_t                             *args;
-    ngx_queues_api_schedule_t              schedule = { .declared = NULL };
+    ngx_queues_api_schedule_t             *schedule;
     ngx_queues_api_schedule_parameters_t   given = { .nattributes = 0 };
 
     args = cf->args->elts;
+    schedule = &given.schedule;
 
     if (!ngx_queues_conf_is_name(&args[1])) {
-        (void) ngx_queues_api_parameter_error(cf, &args[1],
-                   "start with a name of at most 64 letters, digits, \"_\" or "
-                   "\"-\"");
-        return NGX_CONF_ERROR;
+        return ngx_queues_conf_reject(cf, &args[1], "start with a name of at "
+                                      "most 64 letters, digits, \"_\" or \"-\"");
     }
 
-    if (ngx_queues_api_address(cf, 2, &schedule.address) != NGX_OK
+    schedule->name = args[1];
+    schedule->call.name = args[1];
+    ngx_str_set(&schedule->time_zone, "");
+
+    if (ngx_queues_api_address(cf, 2, &schedule->address) != NGX_CONF_OK
         || ngx_queues_params_read(cf, 3, ngx_queues_api_schedule_params, 0,
                                   &given)
-           != NGX_OK)
+           != NGX_CONF_OK
+        || ngx_queues_format(cf->pool, &schedule->label,
+                             "\"%V\" of queue \"%V\"", &args[1], &args[2])
+           != NGX_OK
+        || ngx_queues_api_schedule_timing(cf, schedule, &given.expression)
+           != NGX_CONF_OK
+        || ngx_queues_api_schedule_message(cf, &given) != NGX_OK)
     {
         return NGX_CONF_ERROR;
     }
 
-    schedule.name = args[1];
-    schedule.call.ref = schedule.address.ref;
-    schedule.call.name = schedule.name;
-
-    if (ngx_queues_format(cf->pool, &schedule.label, "\"%V\" of queue \"%V\"",
-                          &args[1], &args[2]) != NGX_OK
-        || ngx_queues_api_schedule_timing(cf, qmcf, &schedule, &given) != NGX_OK
-        || ngx_queues_api_schedule_message(cf, &schedule, &given) != NGX_OK
-        || ngx_queues_api_schedule_add(cf, &qmcf->schedules, &schedule)
-           != NGX_OK)
-    {
-        return NGX_CONF_ERROR;
-    }
-
+    schedule->call.ref = schedule->address.ref;
     qmcf->used = "queues_schedule";
 
-    return NGX_CONF_OK;
+    return ngx_queues_api_schedule_add(cf, &qmcf->schedules, schedule);
 }
 
 

@@ -11,7 +11,7 @@
 #define NGX_QUEUES_SQS_TARGET_PREFIX  "AmazonSQS."
 
 /* in the location's parts */
-#define NGX_QUEUES_SQS_STORE_UNENFORCED  0x01
+#define NGX_QUEUES_SQS_STORE_UNENFORCED  0x01   /* the index of "store" */
 
 /* the largest message takes 3 MiB when it is percent-encoded */
 #define NGX_QUEUES_SQS_BODY_SIZE   (4 * 1024 * 1024)
@@ -131,7 +131,7 @@ static const ngx_queues_api_surface_t  ngx_queues_api_sqs_surface = {
 const ngx_command_t  ngx_queues_api_sqs_commands[] = {
 
     { ngx_string("queues_sqs_api"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_TAKE1|NGX_CONF_TAKE2,
+      NGX_HTTP_LOC_CONF|NGX_CONF_1MORE,
       ngx_queues_conf_set_api,
       NGX_HTTP_LOC_CONF_OFFSET,
       0,
@@ -153,29 +153,19 @@ static const ngx_uint_t  ngx_queues_sqs_auth_errors[] = {
 static char *
 ngx_queues_sqs_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
-    ngx_queues_conf_loc_t *qlcf = conf;
+    static const char *const  words[] = { "reject", "store", NULL };
 
-    ngx_str_t  *value;
+    static const ngx_queues_param_t  params[] = {
+        { "unenforced", ngx_queues_param_word,
+          ngx_queues_param_field(ngx_queues_conf_loc_t, parts), .words = words },
+        { .name = NULL }
+    };
 
-    ngx_queues_params_check_quotes(cf);
-
-    value = cf->args->elts;
-
-    if (cf->args->nelts == 3) {
-
-        if (ngx_queues_text_is(&value[2], "unenforced=store")) {
-            qlcf->parts = NGX_QUEUES_SQS_STORE_UNENFORCED;
-
-        } else if (!ngx_queues_text_is(&value[2], "unenforced=reject")) {
-            ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
-                               "invalid parameter \"%V\" in \"%V\": write "
-                               "\"unenforced=reject\" or \"unenforced=store\"",
-                               &value[2], &cmd->name);
-            return NGX_CONF_ERROR;
-        }
+    if (ngx_queues_conf_set_project(cf, cmd, conf) != NGX_CONF_OK) {
+        return NGX_CONF_ERROR;
     }
 
-    return ngx_queues_conf_set_project(cf, cmd, conf);
+    return ngx_queues_params_read(cf, 2, params, 0, conf);
 }
 
 

@@ -6,33 +6,8 @@
 
 #include "queuectl_http.h"
 
-#include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
-
-
-/* finds "from 60 to 900" or "from 60s to 900s" */
-
-static int
-queuectl_range_parse(const char *message, long long *min, long long *max)
-{
-    char  *p;
-
-    p = strstr(message, " from ");
-    if (p == NULL) {
-        return 0;
-    }
-
-    *min = strtoll(p + strlen(" from "), &p, 10);
-    p += (*p == 's');
-
-    if (strncmp(p, " to ", strlen(" to ")) != 0) {
-        return 0;
-    }
-
-    *max = strtoll(p + strlen(" to "), NULL, 10);
-
-    return *max > *min;
-}
 
 
 static void
@@ -58,10 +33,17 @@ queuectl_range_restate(queuectl_t *q, queuectl_buf_t *message)
 {
     size_t             i;
     long long          min, max;
-    const char        *word;
+    const char        *range, *word;
     queuectl_given_t  *given;
 
-    if (!queuectl_range_parse(message->data, &min, &max)) {
+    /* "from 60 to 900" or "from 60s to 900s" */
+
+    range = strstr(message->data, " from ");
+
+    if (range == NULL
+        || sscanf(range, " from %18lld%*[s ]to %18lld", &min, &max) != 2
+        || max <= min)
+    {
         return;
     }
 
