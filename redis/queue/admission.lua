@@ -12,7 +12,7 @@ local READING_LIFETIME = 100    -- ms for which a reading of free memory is used
 local BURST = 16                -- sends per reading that make a burst
 local COLLECT_PAUSE = 1000      -- ms between garbage collections
 local BODY_OVERHEAD = 128       -- bytes
-local MESSAGE_OVERHEAD = 384    -- the same, with a delay or group
+local INDEXED_OVERHEAD = 384    -- the same, with a delay or in a FIFO queue
 local FIFO_OVERHEAD = 800       -- bytes that a project is charged per message
 
 local credit, read_at, collected_at = 0, 0, 0
@@ -86,10 +86,11 @@ end
 -- in a list, from the position first on.
 
 function Admission.bytes(messages)
-    local bytes = #messages * MESSAGE_OVERHEAD
+    local bytes = 0
 
-    for index = 1, #messages do
-        bytes = bytes + #messages[index].body + #messages[index].attributes
+    for _, message in ipairs(messages) do
+        bytes = bytes + #message.body + #message.attributes
+                + (message.delay and INDEXED_OVERHEAD or BODY_OVERHEAD)
     end
 
     return bytes

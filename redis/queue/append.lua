@@ -243,12 +243,17 @@ end
 -- their ids, separated by spaces.
 function Append.bodies(queue, bodies, first, attributes, turns)
     if turns or queue.delay ~= '0' then
-        local group = queue.delay == '0' and not bodies[first + 1]
+        local delay = queue.delay ~= '0' and tonumber(queue.delay)
+        local group = not (delay or bodies[first + 1])
                       and Groups.of(bodies[first], attributes)
 
-        return group and add_grouped(queue, turns, group, bodies[first], attributes)
-               or concat(Append.messages(queue, Append.as_messages(
-                      bodies, first, attributes, queue.delay ~= '0' and tonumber(queue.delay)), turns), ' ')
+        if group then
+            return add_grouped(queue, turns, group, bodies[first], attributes)
+        end
+
+        local messages = Append.as_messages(bodies, first, attributes, delay)
+
+        return concat(Append.messages(queue, messages, turns), ' ')
     end
 
     local stream = queue[Key.messages]

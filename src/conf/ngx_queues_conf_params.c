@@ -187,10 +187,10 @@ ngx_queues_param_report_list(ngx_conf_t *cf, ngx_str_t typed)
     u_char  *p, list[NGX_MAX_CONF_ERRSTR];
 
     for (i = 0, p = list; i < typed.len; i++) {
-        if (typed.data[i] != ' ' && typed.data[i] != ',') {
+        if (ngx_strchr(" ,\"'", typed.data[i]) == NULL) {
             *p++ = typed.data[i];
 
-        } else if (p > list && p[-1] != ',') {
+        } else if (ngx_strchr(" ,", typed.data[i]) && p > list && p[-1] != ',') {
             *p++ = ',';
         }
     }
@@ -253,6 +253,11 @@ ngx_queues_param_reject(ngx_queues_params_t *params, ngx_str_t *arg)
     ngx_str_t                  value, whole;
     const ngx_queues_param_t  *previous;
 
+    if (ngx_strncmp(arg->data, "queues_", sizeof("queues_") - 1) == 0) {
+        return ngx_queues_conf_invalid(cf, "\"%V\" does not end: add \";\" before "
+                                       "\"%V\"", params->directive, arg);
+    }
+
     previous = (arg > params->first)
                ? ngx_queues_param_find(params, arg - 1, &value) : NULL;
 
@@ -261,7 +266,7 @@ ngx_queues_param_reject(ngx_queues_params_t *params, ngx_str_t *arg)
     }
 
     if (ngx_queues_param_join(params, arg - 1, previous->flags, &whole) != NGX_OK
-        || (whole.len > arg[-1].len
+        || (whole.len > arg[-1].len && !(previous->flags & NGX_QUEUES_PARAM_LIST)
             && ngx_queues_param_report_quotes(cf, NGX_LOG_EMERG, &whole,
                                               previous->flags)))
     {
@@ -320,9 +325,10 @@ ngx_queues_param_check(ngx_queues_params_t *params, ngx_str_t *arg)
                && !(has_sign && (param->flags & NGX_QUEUES_PARAM_MAY_BE_EMPTY)))
     {
         return ngx_queues_conf_invalid(cf, "empty parameter \"%V\" in \"%V\": "
-                           "write %s=%sVALUE, without spaces", arg,
+                           "write %s=%s, without spaces", arg,
                            params->directive, param->name,
-                           (param->flags & NGX_QUEUES_PARAM_PAIR) ? "NAME:" : "");
+                           (param->flags & NGX_QUEUES_PARAM_PAIR) ? "NAME:VALUE"
+                           : param->read == ngx_queues_param_switch ? "on" : "VALUE");
     }
 
     level = (param->flags & NGX_QUEUES_PARAM_NO_QUOTES) ? NGX_LOG_EMERG

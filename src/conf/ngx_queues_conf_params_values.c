@@ -109,7 +109,7 @@ ngx_queues_param_amount(ngx_conf_t *cf, const ngx_queues_param_t *param,
         rc = ngx_queues_format(cf->temp_pool, &fix, "specify %s of %s to %s%Z",
                                quantity->noun, min, max);
 
-    } else if (param->min) {
+    } else if (param->min && amount >= 0) {
         rc = ngx_queues_format(cf->temp_pool, &fix,
                                "specify %s of at least %s, such as %s%Z",
                                quantity->noun, min, quantity->example);

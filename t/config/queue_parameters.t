@@ -31,6 +31,14 @@ reports('retention=30d',
 reports('retry=5s, 1m, 5m retention=1d',
         '[emerg] invalid "retry=5s, 1m, 5m" in "queues_queue": remove the spaces, as in '
         . '"retry=5s,1m,5m"');
+reports('retry="5s, 1m"',
+        '[emerg] invalid "retry="5s, 1m"" in "queues_queue": remove the spaces, as in '
+        . '"retry=5s,1m"');
+reports("retention=1d\nqueues_queue o/p/next",
+        '[emerg] "queues_queue" does not end: add ";" before "queues_queue"');
+reports('fair_groups',
+        '[emerg] empty parameter "fair_groups" in "queues_queue": write fair_groups=on, '
+        . 'without spaces');
 reports('retention=1d retention=2d',
         '[emerg] duplicate parameter "retention=" in "queues_queue": specify it once');
 reports('retention=',

@@ -40,6 +40,8 @@ sub warning {
 for (["STRIPE_WEBHOOK_SECRET=$secret", 'looks like an assignment'],
      [qq{export HOOK="$secret"}, 'looks like an assignment'],
      ["hook_value = $secret", 'looks like an assignment'],
+     [qq({"secret":"$secret"}), 'looks like JSON'],
+     ["\xef\xbb\xbf$secret", 'has a byte order mark'],
      [qq{"$secret"}, 'looks like a quoted string'],
      ["'$secret',", 'looks like a quoted string'],
      ["$secret # production", 'looks like a secret with other text'],

@@ -65,6 +65,10 @@ ngx_queues_permit_use(const ngx_queues_store_sending_t *send, size_t size,
     ngx_crc32_update(&permit->key, send->ref.data, send->ref.len);
     ngx_crc32_update(&permit->key, send->archive.data, send->archive.len);
 
+    /* a send that the queue's kind may reject must ask, and so writes no file */
+
+    permit->key ^= send->fifo | send->needs_fair << 1;
+
     slot = ngx_queues_permit_slot(permit);
 
     /* a duplicate must write no file */
