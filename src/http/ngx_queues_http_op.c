@@ -1,6 +1,5 @@
 
 #include "ngx_queues_http.h"
-#include "../conf/ngx_queues_conf.h"
 
 
 /* an operation, what its API keeps of it, and a short body */

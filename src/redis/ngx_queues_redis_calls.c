@@ -1,7 +1,6 @@
 
 #include "ngx_queues_redis_shard.h"
 #include "ngx_queues_redis_error.h"
-#include "ngx_queues_redis_text.h"
 
 
 static void ngx_queues_redis_calls_ready(ngx_queues_redis_link_t *l);

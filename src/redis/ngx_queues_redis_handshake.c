@@ -1,7 +1,6 @@
 
 #include "ngx_queues_redis_link.h"
 #include "ngx_queues_redis_error.h"
-#include "ngx_queues_redis_text.h"
 
 
 /* of an error text of Redis, which may repeat what was sent */

@@ -2,7 +2,6 @@
 #include "ngx_queues_base_oidc.h"
 #include "../crypto/ngx_queues_base_mac.h"
 #include "../text/ngx_queues_base_bytes.h"
-#include "../text/ngx_queues_base_text.h"
 
 #include <openssl/err.h>
 

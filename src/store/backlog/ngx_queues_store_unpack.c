@@ -9,7 +9,6 @@
 #include "../../conf/ngx_queues_conf.h"
 #include "../../conf/ngx_queues_conf_backlog.h"
 #include "../../net/ngx_queues_net_buffer.h"
-#include "../../net/ngx_queues_net_event.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
 
 

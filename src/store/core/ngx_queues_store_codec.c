@@ -119,7 +119,7 @@ ngx_queues_encode_int(ngx_queues_encoder_t *encoder, int64_t n)
 }
 
 
-void
+static void
 ngx_queues_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_column_t *columns, const void *record)
 {

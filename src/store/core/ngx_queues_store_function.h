@@ -187,8 +187,6 @@ ngx_int_t ngx_queues_store_invoke_create(const ngx_queues_function_t *function,
 
 /* For column types.  A failed allocation is reported by the call. */
 
-void ngx_queues_encode(ngx_queues_encoder_t *encoder,
-    const ngx_queues_column_t *columns, const void *record);
 void ngx_queues_encode_text(ngx_queues_encoder_t *encoder,
     const ngx_str_t *text);
 void ngx_queues_encode_int(ngx_queues_encoder_t *encoder, int64_t n);
