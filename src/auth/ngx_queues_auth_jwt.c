@@ -66,8 +66,6 @@ static ngx_uint_t ngx_queues_auth_jwt_good(ngx_queues_auth_seen_t *seen,
     int64_t now);
 static ngx_queues_auth_seen_t *ngx_queues_auth_jwt_remember(
     ngx_queues_base_jwt_claims_t *claims, u_char *hash, ngx_log_t *log);
-static u_char *ngx_queues_auth_jwt_copy(u_char *p, ngx_str_t *dst,
-    ngx_str_t *src);
 static void ngx_queues_auth_jwt_release(void *data);
 
 
@@ -363,28 +361,18 @@ ngx_queues_auth_jwt_remember(ngx_queues_base_jwt_claims_t *claims,
     ngx_memcpy(seen->hash, hash, NGX_QUEUES_BASE_KEYS_HASH_SIZE);
 
     p = (u_char *) (seen->principal.grants + claims->ngrants);
-    p = ngx_queues_auth_jwt_copy(p, &seen->principal.name, &claims->subject);
+    p = ngx_queues_text_copy(p, &seen->principal.name, &claims->subject);
 
     for (i = 0; i < claims->ngrants; i++) {
         grant = &seen->principal.grants[i];
 
-        p = ngx_queues_auth_jwt_copy(p, &grant->permissions,
-                                     &claims->grants[i].permissions);
-        p = ngx_queues_auth_jwt_copy(p, &grant->resources,
-                                     &claims->grants[i].resources);
+        p = ngx_queues_text_copy(p, &grant->permissions,
+                                 &claims->grants[i].permissions);
+        p = ngx_queues_text_copy(p, &grant->resources,
+                                 &claims->grants[i].resources);
     }
 
     return seen;
-}
-
-
-static u_char *
-ngx_queues_auth_jwt_copy(u_char *p, ngx_str_t *dst, ngx_str_t *src)
-{
-    dst->data = p;
-    dst->len = src->len;
-
-    return ngx_cpymem(p, src->data, src->len);
 }
 
 

@@ -1,6 +1,5 @@
 
 #include "ngx_queues_redis_discovery.h"
-#include "ngx_queues_redis_text.h"
 #include "../conf/ngx_queues_conf_url.h"
 
 
@@ -108,7 +107,7 @@ ngx_queues_redis_discovery_remember(ngx_array_t *endpoints,
 
     for (i = 0; i < endpoints->nelts; i++) {
         if (known[i].port == endpoint->port
-            && ngx_queues_redis_text_equal(&known[i].host, &endpoint->host))
+            && ngx_queues_text_equal(&known[i].host, &endpoint->host))
         {
             return NGX_OK;
         }

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_redis_error.h"
+#include "../base/text/ngx_queues_base_text.h"
 
 
 typedef struct {
@@ -9,8 +10,6 @@ typedef struct {
 
 
 static ngx_uint_t ngx_queues_redis_error_has(ngx_str_t *str, const char *text);
-static ngx_uint_t ngx_queues_redis_error_starts(ngx_str_t *str,
-    const char *text);
 
 
 static ngx_queues_redis_error_t  ngx_queues_redis_errors[] = {
@@ -144,7 +143,7 @@ ngx_queues_redis_error_moved_on(ngx_queues_redis_result_e rc)
 ngx_uint_t
 ngx_queues_redis_error_no_function(ngx_str_t *str)
 {
-    return ngx_queues_redis_error_starts(str, "ERR Function not found");
+    return ngx_queues_text_starts(str, "ERR Function not found");
 }
 
 
@@ -153,7 +152,7 @@ ngx_queues_redis_error_no_function(ngx_str_t *str)
 ngx_uint_t
 ngx_queues_redis_error_loaded(ngx_str_t *str)
 {
-    return ngx_queues_redis_error_starts(str, "ERR Library ")
+    return ngx_queues_text_starts(str, "ERR Library ")
            && ngx_queues_redis_error_has(str, "already exists");
 }
 
@@ -161,7 +160,7 @@ ngx_queues_redis_error_loaded(ngx_str_t *str)
 ngx_uint_t
 ngx_queues_redis_error_unknown(ngx_str_t *str)
 {
-    return ngx_queues_redis_error_starts(str, "ERR unknown command");
+    return ngx_queues_text_starts(str, "ERR unknown command");
 }
 
 
@@ -173,7 +172,7 @@ ngx_queues_redis_error_unknown(ngx_str_t *str)
 ngx_uint_t
 ngx_queues_redis_error_unavailable(ngx_str_t *str)
 {
-    if (ngx_queues_redis_error_starts(str, "ERR ")) {
+    if (ngx_queues_text_starts(str, "ERR ")) {
         return !ngx_queues_redis_error_has(str, "max number of clients");
     }
 
@@ -194,12 +193,4 @@ ngx_queues_redis_error_has(ngx_str_t *str, const char *text)
     return ngx_strlcasestrn(str->data, str->data + str->len, (u_char *) text,
                             ngx_strlen(text) - 1)
            != NULL;
-}
-
-
-static ngx_uint_t
-ngx_queues_redis_error_starts(ngx_str_t *str, const char *text)
-{
-    return str->len >= ngx_strlen(text)
-           && ngx_memcmp(str->data, text, ngx_strlen(text)) == 0;
 }

@@ -2,7 +2,6 @@
 /* Addresses of the nodes that a cluster or a sentinel announces. */
 
 #include "ngx_queues_redis_link.h"
-#include "ngx_queues_redis_text.h"
 #include "../net/ngx_queues_net.h"
 
 
@@ -23,7 +22,7 @@ ngx_queues_redis_node_create(ngx_pool_t *pool, ngx_queues_conf_redis_t *conf,
     seed = NULL;
 
     for (i = 0; i < conf->nseeds; i++) {
-        if (ngx_queues_redis_text_equal(&conf->seeds[i].host, host)) {
+        if (ngx_queues_text_equal(&conf->seeds[i].host, host)) {
             seed = &conf->seeds[i];
 
             if (seed->port == port) {

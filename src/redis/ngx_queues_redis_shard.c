@@ -2,7 +2,6 @@
 /* The life of a shard: opening, health checks and closing. */
 
 #include "ngx_queues_redis_shard.h"
-#include "ngx_queues_redis_text.h"
 
 
 /* checks without a byte from Redis */
@@ -41,7 +40,7 @@ ngx_queues_redis_shard_find(ngx_str_t *host, in_port_t port)
          shard = ngx_queues_redis_shard_next(shard))
     {
         if (shard->node->port == port
-            && ngx_queues_redis_text_equal(&shard->node->host, host))
+            && ngx_queues_text_equal(&shard->node->host, host))
         {
             return shard;
         }

@@ -39,15 +39,6 @@ ngx_queues_redis_text_field(ngx_str_t *text, const char *label,
 }
 
 
-static ngx_inline ngx_uint_t
-ngx_queues_redis_text_equal(ngx_str_t *one, ngx_str_t *two)
-{
-    return one->len == two->len
-           && (one->len == 0
-               || ngx_memcmp(one->data, two->data, one->len) == 0);
-}
-
-
 /* A field as a number; NGX_ERROR if it is missing. */
 
 static ngx_inline off_t

@@ -38,14 +38,14 @@ fuzz_xml(ngx_str_t *text)
 
         fuzz_assert(c >= ' ' || c == '\t' || c == '\n');
         fuzz_assert(c != '<' && c != '>' && c != '"');
-        fuzz_assert(!ngx_queues_sqs_starts_with(&rest, "\xef\xbf\xbe")
-                    && !ngx_queues_sqs_starts_with(&rest, "\xef\xbf\xbf"));
+        fuzz_assert(!ngx_queues_text_starts(&rest, "\xef\xbf\xbe")
+                    && !ngx_queues_text_starts(&rest, "\xef\xbf\xbf"));
         fuzz_assert(c != '&'
-                    || ngx_queues_sqs_starts_with(&rest, "&amp;")
-                    || ngx_queues_sqs_starts_with(&rest, "&lt;")
-                    || ngx_queues_sqs_starts_with(&rest, "&gt;")
-                    || ngx_queues_sqs_starts_with(&rest, "&quot;")
-                    || ngx_queues_sqs_starts_with(&rest, "&#xD;"));
+                    || ngx_queues_text_starts(&rest, "&amp;")
+                    || ngx_queues_text_starts(&rest, "&lt;")
+                    || ngx_queues_text_starts(&rest, "&gt;")
+                    || ngx_queues_text_starts(&rest, "&quot;")
+                    || ngx_queues_text_starts(&rest, "&#xD;"));
     }
 
     free(out.json.start);

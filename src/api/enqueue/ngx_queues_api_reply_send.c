@@ -92,15 +92,6 @@ ngx_queues_api_reply_header(ngx_http_headers_out_t *out, ngx_str_t *name,
 }
 
 
-static ngx_int_t
-ngx_queues_api_reply_copy(ngx_pool_t *pool, ngx_str_t *text)
-{
-    text->data = text->len ? ngx_pstrdup(pool, text) : (u_char *) "";
-
-    return text->data ? NGX_OK : NGX_ERROR;
-}
-
-
 void
 ngx_queues_api_reply_send(ngx_queues_api_t *api, ngx_queues_base_reply_t *reply)
 {
@@ -117,8 +108,8 @@ ngx_queues_api_reply_send(ngx_queues_api_t *api, ngx_queues_base_reply_t *reply)
         body.len = 0;
     }
 
-    if (ngx_queues_api_reply_copy(r->pool, &headers) != NGX_OK
-        || ngx_queues_api_reply_copy(r->pool, &body) != NGX_OK)
+    if (ngx_queues_text_keep(r->pool, &headers) != NGX_OK
+        || ngx_queues_text_keep(r->pool, &body) != NGX_OK)
     {
         ngx_queues_api_no_memory(api);
         return;

@@ -30,7 +30,6 @@ static void ngx_queues_grpc_stream_write(ngx_queues_grpc_stream_t *stream,
 static void ngx_queues_grpc_stream_free_outputs(
     ngx_queues_grpc_stream_t *stream, ngx_uint_t closed);
 static void ngx_queues_grpc_stream_free_frame(ngx_queues_grpc_stream_t *stream);
-static void ngx_queues_grpc_stream_free_request(ngx_queues_http_op_t *op);
 static void ngx_queues_grpc_stream_cleanup(void *data);
 
 
@@ -240,7 +239,7 @@ ngx_queues_grpc_stream_read(ngx_queues_grpc_stream_t *stream)
     call = api->transport;
     decoder = &call->decoder;
 
-    ngx_queues_grpc_stream_free_request(api->op);
+    ngx_queues_http_release_body(api->op);
 
     rc = ngx_queues_grpc_stream_read_frame(stream);
 
@@ -265,7 +264,7 @@ ngx_queues_grpc_stream_read(ngx_queues_grpc_stream_t *stream)
     ngx_queues_grpc_stream_free_frame(stream);
 
     if (rc != NGX_OK) {
-        ngx_queues_grpc_stream_free_request(api->op);
+        ngx_queues_http_release_body(api->op);
         ngx_queues_grpc_decode_error(api, rc);
         return NGX_ERROR;
     }
@@ -276,7 +275,7 @@ ngx_queues_grpc_stream_read(ngx_queues_grpc_stream_t *stream)
                                                api->qmcf->buffer_limit)
             != NGX_OK)
         {
-            ngx_queues_grpc_stream_free_request(api->op);
+            ngx_queues_http_release_body(api->op);
             ngx_queues_grpc_busy(api);
             return NGX_ERROR;
         }
@@ -556,19 +555,6 @@ ngx_queues_grpc_stream_free_frame(ngx_queues_grpc_stream_t *stream)
     ngx_str_null(&stream->frame);
 
     stream->received = 0;
-}
-
-
-static void
-ngx_queues_grpc_stream_free_request(ngx_queues_http_op_t *op)
-{
-    if (op->scratch) {
-        ngx_destroy_pool(op->scratch);
-        op->scratch = NULL;
-
-        ngx_queues_net_buffer_release(op->memory.body);
-        op->memory.body = 0;
-    }
 }
 
 

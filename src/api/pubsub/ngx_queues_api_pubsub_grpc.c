@@ -27,8 +27,6 @@ static ngx_int_t ngx_queues_pubsub_grpc_capture(ngx_queues_api_t *api,
     ngx_str_t name);
 static void ngx_queues_pubsub_grpc_list(ngx_queues_api_t *api);
 static void ngx_queues_pubsub_grpc_admin(ngx_queues_api_t *api);
-static ngx_uint_t ngx_queues_pubsub_grpc_skip(ngx_str_t *text,
-    const char *prefix);
 
 
 static const struct {
@@ -107,14 +105,14 @@ ngx_queues_pubsub_grpc_method(ngx_str_t path)
     ngx_uint_t                         i;
     const ProtobufCServiceDescriptor  *service;
 
-    if (!ngx_queues_pubsub_grpc_skip(&path, NGX_QUEUES_PUBSUB_GRPC_PACKAGE)) {
+    if (!ngx_queues_text_skip(&path, NGX_QUEUES_PUBSUB_GRPC_PACKAGE)) {
         return NULL;
     }
 
-    if (ngx_queues_pubsub_grpc_skip(&path, "Publisher/")) {
+    if (ngx_queues_text_skip(&path, "Publisher/")) {
         service = &ngxq__publisher__descriptor;
 
-    } else if (ngx_queues_pubsub_grpc_skip(&path, "Subscriber/")) {
+    } else if (ngx_queues_text_skip(&path, "Subscriber/")) {
         service = &ngxq__subscriber__descriptor;
 
     } else {
@@ -140,7 +138,7 @@ ngx_queues_pubsub_grpc_route(ngx_queues_api_t *api, const char *method)
     for (route = ngx_queues_api_pubsub_routes; route->method; route++) {
         name = route->name;
 
-        if (ngx_queues_pubsub_grpc_skip(&name, NGX_QUEUES_PUBSUB_GRPC_ROUTE)
+        if (ngx_queues_text_skip(&name, NGX_QUEUES_PUBSUB_GRPC_ROUTE)
             && ngx_queues_text_is(&name, method))
         {
             api->route = route;
@@ -328,18 +326,18 @@ ngx_queues_pubsub_grpc_capture(ngx_queues_api_t *api, ngx_str_t name)
     ngx_queues_base_resource_t  resource;
 
     path = api->route->path;
-    (void) ngx_queues_pubsub_grpc_skip(&path, NGX_QUEUES_PUBSUB_GRPC_PROJECT);
+    (void) ngx_queues_text_skip(&path, NGX_QUEUES_PUBSUB_GRPC_PROJECT);
 
-    if (ngx_queues_pubsub_grpc_skip(&path, "topics/")) {
+    if (ngx_queues_text_skip(&path, "topics/")) {
         kind = NGX_QUEUES_BASE_RESOURCE_TOPIC;
 
-    } else if (ngx_queues_pubsub_grpc_skip(&path, "subscriptions/")) {
+    } else if (ngx_queues_text_skip(&path, "subscriptions/")) {
         kind = NGX_QUEUES_BASE_RESOURCE_SUBSCRIPTION;
 
-    } else if (ngx_queues_pubsub_grpc_skip(&path, "snapshots/")) {
+    } else if (ngx_queues_text_skip(&path, "snapshots/")) {
         kind = NGX_QUEUES_BASE_RESOURCE_SNAPSHOT;
 
-    } else if (ngx_queues_pubsub_grpc_skip(&name, "projects/")) {
+    } else if (ngx_queues_text_skip(&name, "projects/")) {
         api->captures[0] = name;
         return ngx_queues_base_resource_project(&name);
 
@@ -407,24 +405,4 @@ ngx_queues_pubsub_grpc_admin(ngx_queues_api_t *api)
     if (ngx_queues_api_finish(api, &out, &api->op->body) == NGX_OK) {
         api->route->start(api);
     }
-}
-
-
-/* removes the prefix and returns 1 if the text starts with it */
-
-static ngx_uint_t
-ngx_queues_pubsub_grpc_skip(ngx_str_t *text, const char *prefix)
-{
-    size_t  len;
-
-    len = ngx_strlen(prefix);
-
-    if (text->len < len || ngx_memcmp(text->data, prefix, len) != 0) {
-        return 0;
-    }
-
-    text->data += len;
-    text->len -= len;
-
-    return 1;
 }

@@ -166,15 +166,7 @@ ngx_queues_api_read_attributes(ngx_queues_api_input_t *in,
 ngx_uint_t
 ngx_queues_api_printable(ngx_str_t *text, size_t max)
 {
-    size_t  i;
-
-    for (i = 0; i < text->len; i++) {
-        if (text->data[i] < ' ' || text->data[i] > '~') {
-            return 0;
-        }
-    }
-
-    return text->len && text->len <= max;
+    return text->len && text->len <= max && ngx_queues_text_is_printable(text);
 }
 
 

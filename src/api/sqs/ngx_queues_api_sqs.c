@@ -397,7 +397,7 @@ ngx_queues_sqs_find_action(ngx_queues_sqs_t *sqs, ngx_str_t *name)
 
     for (action = ngx_queues_sqs_actions; action->method; action++) {
 
-        if (!ngx_queues_sqs_equal(&action->path, name)) {
+        if (!ngx_queues_text_equal(&action->path, name)) {
             continue;
         }
 
@@ -428,8 +428,8 @@ ngx_queues_sqs_route(ngx_queues_sqs_t *sqs)
     if (sqs->target == NULL) {
         name = *ngx_queues_sqs_value(&sqs->params, NGX_QUEUES_SQS_ACTION);
 
-    } else if (ngx_queues_sqs_starts_with(sqs->target,
-                                          NGX_QUEUES_SQS_TARGET_PREFIX))
+    } else if (ngx_queues_text_starts(sqs->target,
+                                      NGX_QUEUES_SQS_TARGET_PREFIX))
     {
         name = *sqs->target;
         name.data += sizeof(NGX_QUEUES_SQS_TARGET_PREFIX) - 1;

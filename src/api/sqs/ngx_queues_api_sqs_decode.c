@@ -144,7 +144,7 @@ ngx_queues_sqs_find_member(ngx_str_t *name, ngx_uint_t query, ngx_uint_t scope)
     const ngx_queues_sqs_member_t  *row;
 
     for (row = ngx_queues_sqs_members; row->scope; row++) {
-        if (ngx_queues_sqs_equal(&row->names[query], name)) {
+        if (ngx_queues_text_equal(&row->names[query], name)) {
             return (row->scope & scope) ? row : NULL;
         }
     }
@@ -551,7 +551,7 @@ ngx_queues_sqs_decode_form(ngx_queues_sqs_decoder_t *decoder, ngx_str_t *text,
             return rc;
         }
 
-        if (target->data && !ngx_queues_sqs_equal(target, &value)) {
+        if (target->data && !ngx_queues_text_equal(target, &value)) {
             return ngx_queues_sqs_broken(decoder, "must be given only once");
         }
 

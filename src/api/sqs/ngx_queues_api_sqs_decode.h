@@ -84,15 +84,6 @@ typedef struct {
 } ngx_queues_sqs_decoder_t;
 
 
-#define ngx_queues_sqs_equal(a, b)                                            \
-    ((a)->len == (b)->len                                                     \
-     && ((a)->len == 0 || ngx_memcmp((a)->data, (b)->data, (a)->len) == 0))
-
-#define ngx_queues_sqs_starts_with(text, literal)                             \
-    ((text)->len >= sizeof(literal) - 1                                       \
-     && ngx_memcmp((text)->data, literal, sizeof(literal) - 1) == 0)
-
-
 #pragma GCC visibility push(hidden)
 
 

@@ -95,8 +95,8 @@ ngx_queues_sqs_scan_page(ngx_queues_api_t *api,
         queue = (ngx_queues_store_queue_t *) page->queues.elts + i;
 
         if ((scan->dead_letter.len
-             && !ngx_queues_sqs_equal(&scan->dead_letter,
-                                      &queue->settings.dead_letter))
+             && !ngx_queues_text_equal(&scan->dead_letter,
+                                       &queue->settings.dead_letter))
             || (scan->limit
                 && !ngx_queues_api_permits(api, NULL, &queue->name)))
         {

@@ -198,7 +198,7 @@ ngx_queues_sqs_read_attributes(ngx_queues_sqs_t *sqs,
         }
 
         for (other = attributes->items; other < item; other++) {
-            if (ngx_queues_sqs_equal(&other->name, &item->name)) {
+            if (ngx_queues_text_equal(&other->name, &item->name)) {
                 error = "must be given only once";
             }
         }
@@ -327,8 +327,8 @@ ngx_queues_sqs_unpack_attributes(ngx_queues_sqs_t *sqs, ngx_str_t *stored,
         (void) ngx_queues_sqs_sanitize(&sqs->out, &text);
 
         if (text.len
-            && (!ngx_queues_sqs_starts_with(&name, NGX_QUEUES_SQS_RESERVED)
-                || ngx_queues_sqs_starts_with(&name, NGX_QUEUES_BASE_HEADER)
+            && (!ngx_queues_text_starts(&name, NGX_QUEUES_SQS_RESERVED)
+                || ngx_queues_text_starts(&name, NGX_QUEUES_BASE_HEADER)
                 || ngx_queues_base_request_find(&name)
                 || ngx_queues_text_is(&name, NGX_QUEUES_BASE_SCHEDULE)
                 || ngx_queues_text_is(&name, NGX_QUEUES_BASE_SCHEDULED_FOR)
@@ -347,12 +347,12 @@ ngx_queues_sqs_unpack_attributes(ngx_queues_sqs_t *sqs, ngx_str_t *stored,
 
         /* a type is stored right after its attribute */
 
-        if (item && ngx_queues_sqs_starts_with(&name, NGX_QUEUES_SQS_TYPE_OF)) {
+        if (item && ngx_queues_text_starts(&name, NGX_QUEUES_SQS_TYPE_OF)) {
             item->type = text;
         }
 
         for (extra = ngx_queues_sqs_extras; extra->name.len; extra++) {
-            if (ngx_queues_sqs_equal(&extra->name, &name)) {
+            if (ngx_queues_text_equal(&extra->name, &name)) {
                 *ngx_queues_sqs_extra(attributes, extra) = text;
             }
         }

@@ -14,7 +14,7 @@
 #define NGX_QUEUES_SQS_SEQUENCE_MAX  (2 * NGX_QUEUES_BASE_DECIMAL_MAX)
 
 #define ngx_queues_sqs_is_binary(attribute)                                   \
-    ngx_queues_sqs_starts_with(&(attribute)->type, "Binary")
+    ngx_queues_text_starts(&(attribute)->type, "Binary")
 
 
 typedef struct {

@@ -156,7 +156,7 @@ ngx_queues_sqs_check_batch(ngx_queues_sqs_t *sqs, ngx_queues_sqs_param_t *batch)
         }
 
         for (i = 0; i < n; i++) {
-            if (ngx_queues_sqs_equal(ids[i], id)) {
+            if (ngx_queues_text_equal(ids[i], id)) {
                 return ngx_queues_sqs_fail(sqs, NGX_QUEUES_SQS_IDS_NOT_DISTINCT,
                                            "Id \"%V\" is repeated. Give each "
                                            "entry its own.", id);

@@ -67,7 +67,7 @@ ngx_queues_sqs_read_receipt(ngx_queues_sqs_t *sqs,
         return ngx_queues_sqs_invalid_handle(sqs);
     }
 
-    if (!ngx_queues_sqs_equal(&handle.project, &api->project)) {
+    if (!ngx_queues_text_equal(&handle.project, &api->project)) {
         return ngx_queues_sqs_invalid_handle(sqs);
     }
 
@@ -94,7 +94,7 @@ ngx_queues_sqs_check_repeated(ngx_queues_sqs_t *sqs)
     for (i = 0; &sqs->entries[i] != sqs->entry; i++) {
 
         if (!sqs->entries[i].error
-            && ngx_queues_sqs_equal(
+            && ngx_queues_text_equal(
                                   ngx_queues_sqs_handle_text(&sqs->entries[i]),
                                   ngx_queues_sqs_handle_text(sqs->entry)))
         {

@@ -57,8 +57,8 @@ ngx_queues_sqs_named_system(ngx_queues_sqs_t *sqs, ngx_queues_sqs_member_e list)
         for (i = 0; i < NGX_QUEUES_SQS_NSYSTEM; i++) {
 
             if (ngx_queues_text_is(&name->value, "All")
-                || ngx_queues_sqs_equal(&name->value,
-                                        &ngx_queues_sqs_system_names[i]))
+                || ngx_queues_text_equal(&name->value,
+                                         &ngx_queues_sqs_system_names[i]))
             {
                 mask |= 1 << i;
             }
@@ -193,7 +193,7 @@ ngx_queues_sqs_is_selected(ngx_queues_sqs_param_t *selector, ngx_str_t *name)
 
         if (ngx_queues_text_is(text, "All")
             || ngx_queues_text_is(text, "*")
-            || ngx_queues_sqs_equal(text, name)
+            || ngx_queues_text_equal(text, name)
             || (text->len >= 2 && name->len >= text->len - 2
                 && ngx_memcmp(text->data + text->len - 2, ".*", 2) == 0
                 && ngx_memcmp(text->data, name->data, text->len - 2) == 0))

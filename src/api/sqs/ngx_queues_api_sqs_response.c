@@ -239,13 +239,13 @@ ngx_queues_sqs_put_json_error(ngx_queues_sqs_out_t *out, ngx_http_request_t *r,
 
     type = told->code;
 
-    if (ngx_queues_sqs_starts_with(&type, NGX_QUEUES_SQS_LEGACY)) {
+    if (ngx_queues_text_starts(&type, NGX_QUEUES_SQS_LEGACY)) {
         type.data += sizeof(NGX_QUEUES_SQS_LEGACY) - 1;
         type.len -= sizeof(NGX_QUEUES_SQS_LEGACY) - 1;
     }
 
     for (renamed = ngx_queues_sqs_types; renamed->key.len; renamed++) {
-        if (ngx_queues_sqs_equal(&renamed->key, &type)) {
+        if (ngx_queues_text_equal(&renamed->key, &type)) {
             type = renamed->value;
         }
     }

@@ -1,6 +1,5 @@
 
 #include "ngx_queues_api_sqs_settings.h"
-#include "ngx_queues_api_sqs_message.h"
 
 
 #define NGX_QUEUES_SQS_KEY_ID_MAX    2048
@@ -125,7 +124,7 @@ ngx_queues_sqs_find_row(ngx_queues_sqs_t *sqs, ngx_str_t *name)
     const ngx_queues_sqs_row_t  *row;
 
     for (row = ngx_queues_sqs_rows; row->name.data; row++) {
-        if (row->name.len && ngx_queues_sqs_equal(&row->name, name)) {
+        if (row->name.len && ngx_queues_text_equal(&row->name, name)) {
             return row;
         }
     }
@@ -310,7 +309,7 @@ ngx_queues_sqs_lookup(ngx_queues_store_metadata_t *metadata,
     ngx_uint_t  i;
 
     for (i = 0; i < metadata->attributes.nelts; i++) {
-        if (ngx_queues_sqs_equal(&attributes[i].key, name)) {
+        if (ngx_queues_text_equal(&attributes[i].key, name)) {
             return attributes[i].value;
         }
     }
@@ -391,7 +390,7 @@ ngx_queues_sqs_redrive_policy(ngx_queues_sqs_t *sqs,
     arn = ngx_queues_sqs_stored_value(row, &stored->metadata);
     name = ngx_queues_sqs_arn_name(&arn);
 
-    if (!ngx_queues_sqs_equal(&name, &stored->dead_letter_name)) {
+    if (!ngx_queues_text_equal(&name, &stored->dead_letter_name)) {
         arn = ngx_queues_sqs_arn(sqs, &stored->dead_letter_name, buf);
     }
 
@@ -509,7 +508,7 @@ ngx_queues_sqs_different_setting(ngx_queues_sqs_t *sqs,
             return &row->name;
         }
 
-        if (!ngx_queues_sqs_equal(&given, &current)) {
+        if (!ngx_queues_text_equal(&given, &current)) {
             return &row->name;
         }
     }

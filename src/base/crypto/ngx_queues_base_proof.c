@@ -98,16 +98,9 @@ static ngx_int_t
 ngx_queues_base_proof_member(ngx_str_t *text, const char *start,
     ngx_str_t *value)
 {
-    size_t  len;
-
-    len = ngx_strlen(start);
-
-    if (text->len < len || ngx_memcmp(text->data, start, len) != 0) {
+    if (!ngx_queues_text_skip(text, start)) {
         return NGX_DECLINED;
     }
-
-    text->data += len;
-    text->len -= len;
 
     return ngx_queues_base_word(text, '"', value);
 }

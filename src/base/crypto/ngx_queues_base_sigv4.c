@@ -25,17 +25,12 @@ typedef struct {
 static ngx_inline ngx_str_t
 ngx_queues_base_sigv4_find(ngx_keyval_t *pairs, ngx_uint_t n, const char *name)
 {
-    size_t      len;
     ngx_uint_t  i;
 
     static const ngx_str_t  none = ngx_null_string;
 
-    len = ngx_strlen(name);
-
     for (i = 0; i < n; i++) {
-        if (pairs[i].key.len == len
-            && ngx_memcmp(pairs[i].key.data, name, len) == 0)
-        {
+        if (ngx_queues_text_is(&pairs[i].key, name)) {
             return pairs[i].value;
         }
     }

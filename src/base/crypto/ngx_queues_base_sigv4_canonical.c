@@ -140,9 +140,7 @@ ngx_queues_base_sigv4_write_header(ngx_queues_base_sigv4_t *sig, u_char *p,
     for (i = 0; i < sig->nheaders; i++) {
         header = &sig->headers[i];
 
-        if (header->key.len != name->len
-            || ngx_memcmp(header->key.data, name->data, name->len) != 0)
-        {
+        if (!ngx_queues_text_equal(&header->key, name)) {
             continue;
         }
 

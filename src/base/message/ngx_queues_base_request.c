@@ -25,10 +25,7 @@ ngx_queues_base_request_find(ngx_str_t *attribute)
     const ngx_queues_base_request_part_t  *part;
 
     for (part = ngx_queues_base_request_parts; part->name.len; part++) {
-        if (part->name.len == attribute->len
-            && ngx_memcmp(part->name.data, attribute->data, attribute->len)
-               == 0)
-        {
+        if (ngx_queues_text_equal(&part->name, attribute)) {
             return part;
         }
     }

@@ -23,21 +23,6 @@ ngx_queues_base_trace_has_only(const u_char *p, size_t len, const char *allowed)
 }
 
 
-static ngx_uint_t
-ngx_queues_base_trace_is_printable(ngx_str_t *text)
-{
-    size_t  i;
-
-    for (i = 0; i < text->len; i++) {
-        if (text->data[i] < ' ' || text->data[i] > '~') {
-            return 0;
-        }
-    }
-
-    return 1;
-}
-
-
 ngx_uint_t
 ngx_queues_base_is_traceparent(ngx_str_t *value)
 {
@@ -74,7 +59,7 @@ ngx_queues_base_is_traceparent(ngx_str_t *value)
     /* later versions may append fields */
 
     return ngx_memcmp(value->data, "ff", 2) != 0
-           && ngx_queues_base_trace_is_printable(&rest);
+           && ngx_queues_text_is_printable(&rest);
 }
 
 
@@ -96,7 +81,7 @@ ngx_queues_base_trace_is_member(ngx_str_t member)
                                           NGX_QUEUES_BASE_TRACE_ALNUM)
            && ngx_queues_base_trace_has_only(key.data, key.len,
                                           NGX_QUEUES_BASE_TRACE_ALNUM "_-*/@")
-           && ngx_queues_base_trace_is_printable(&member)
+           && ngx_queues_text_is_printable(&member)
            && memchr(member.data, '=', member.len) == NULL;
 }
 

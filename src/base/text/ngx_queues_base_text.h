@@ -29,6 +29,10 @@
     ((text)->len == ngx_strlen(string)                                        \
      && ngx_strncasecmp((text)->data, (u_char *) (string), (text)->len) == 0)
 
+#define ngx_queues_text_starts(text, prefix)                                  \
+    ((text)->len >= ngx_strlen(prefix)                                        \
+     && ngx_memcmp((text)->data, prefix, ngx_strlen(prefix)) == 0)
+
 
 #pragma GCC visibility push(hidden)
 
@@ -81,6 +85,68 @@ ngx_int_t ngx_queues_base_calendar_days(ngx_uint_t year, ngx_uint_t month,
 
 
 #pragma GCC visibility pop
+
+
+static ngx_inline ngx_uint_t
+ngx_queues_text_equal(const ngx_str_t *a, const ngx_str_t *b)
+{
+    return a->len == b->len
+           && (a->len == 0 || ngx_memcmp(a->data, b->data, a->len) == 0);
+}
+
+
+/* Removes the prefix if the text starts with it; returns 1 if it did. */
+
+static ngx_inline ngx_uint_t
+ngx_queues_text_skip(ngx_str_t *text, const char *prefix)
+{
+    if (!ngx_queues_text_starts(text, prefix)) {
+        return 0;
+    }
+
+    text->data += ngx_strlen(prefix);
+    text->len -= ngx_strlen(prefix);
+
+    return 1;
+}
+
+
+/* Copies a text to p, points "to" at the copy, and returns the copy's end. */
+
+static ngx_inline u_char *
+ngx_queues_text_copy(u_char *p, ngx_str_t *to, const ngx_str_t *from)
+{
+    to->data = p;
+    to->len = from->len;
+
+    return from->len ? ngx_cpymem(p, from->data, from->len) : p;
+}
+
+
+/* Points a text at a copy of itself in the pool. */
+
+static ngx_inline ngx_int_t
+ngx_queues_text_keep(ngx_pool_t *pool, ngx_str_t *text)
+{
+    text->data = text->len ? ngx_pstrdup(pool, text) : (u_char *) "";
+
+    return text->data ? NGX_OK : NGX_ERROR;
+}
+
+
+static ngx_inline ngx_uint_t
+ngx_queues_text_is_printable(const ngx_str_t *text)
+{
+    size_t  i;
+
+    for (i = 0; i < text->len; i++) {
+        if (text->data[i] < ' ' || text->data[i] > '~') {
+            return 0;
+        }
+    }
+
+    return 1;
+}
 
 
 /* unlike isalnum(), independent of the locale */

@@ -7,9 +7,6 @@
 /* the length from which any part of a credential is masked */
 #define NGX_QUEUES_PUSH_RESIGN_RUN  8
 
-#define ngx_queues_push_same_text(a, b)                                       \
-    (ngx_memn2cmp((a)->data, (b)->data, (a)->len, (b)->len) == 0)
-
 
 /* finds a value in "Name: value" lines */
 
@@ -212,7 +209,7 @@ ngx_queues_push_resign_mac(ngx_queues_push_delivery_t *d,
          scheme = ngx_queues_base_scheme_other(request.scheme))
     {
         if (id.len
-            && !ngx_queues_push_same_text(&id,
+            && !ngx_queues_text_equal(&id,
                                    &request.values[NGX_QUEUES_BASE_ID_HEADER]))
         {
             break;
@@ -314,8 +311,7 @@ ngx_queues_push_resign_recipient(ngx_queues_conf_recipient_t *recipient,
 {
     while (recipient
            && (recipient->target != config->target
-               || !ngx_queues_push_same_text(&recipient->queue,
-                                             &config->queue)))
+               || !ngx_queues_text_equal(&recipient->queue, &config->queue)))
     {
         recipient = recipient->next;
     }

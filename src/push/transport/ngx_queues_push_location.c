@@ -290,8 +290,7 @@ ngx_queues_push_location_no_server(ngx_http_request_t *r)
 
     return state->status == NGX_HTTP_BAD_GATEWAY
            && state->peer
-           && state->peer->len == name->len
-           && ngx_memcmp(state->peer->data, name->data, name->len) == 0;
+           && ngx_queues_text_equal(state->peer, name);
 }
 
 

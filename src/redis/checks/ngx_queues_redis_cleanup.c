@@ -207,7 +207,7 @@ ngx_queues_redis_cleanup_select(ngx_queues_redis_link_t *l, ngx_str_t *clients)
             continue;
         }
 
-        if (ngx_queues_redis_text_equal(name, &l->conf->library_name)) {
+        if (ngx_queues_text_equal(name, &l->conf->library_name)) {
             loaded = 1;
 
         } else if (unused == NULL
@@ -324,7 +324,7 @@ ngx_queues_redis_cleanup_may_use(ngx_queues_redis_link_t *l, ngx_str_t *client,
 
         /* nodes of the first release do not name their library */
 
-        return ngx_queues_redis_text_equal(&suffix, library)
+        return ngx_queues_text_equal(&suffix, library)
                || ngx_queues_text_is(&name, "ngx_queues-commands");
     }
 
@@ -332,7 +332,7 @@ ngx_queues_redis_cleanup_may_use(ngx_queues_redis_link_t *l, ngx_str_t *client,
 
     user = ngx_queues_redis_text_field(client, " user=", ' ');
 
-    if (l->conf->user.len ? ngx_queues_redis_text_equal(&user, &l->conf->user)
+    if (l->conf->user.len ? ngx_queues_text_equal(&user, &l->conf->user)
                           : ngx_queues_text_is(&user, "default"))
     {
         return 0;

@@ -7,7 +7,6 @@
 #include "ngx_queues_redis_fence.h"
 #include "../ngx_queues_redis_discovery.h"
 #include "../ngx_queues_redis_error.h"
-#include "../ngx_queues_redis_text.h"
 
 
 /* before a sentinel that denied SENTINEL MASTER is asked again */
@@ -330,7 +329,7 @@ ngx_queues_redis_witness_names_owner(ngx_str_t *host, ngx_str_t *port)
 
     node = ngx_queues_redis_owner(0)->node;
 
-    return ngx_queues_redis_text_equal(&node->host, host)
+    return ngx_queues_text_equal(&node->host, host)
            && ngx_atoi(port->data, port->len) == node->port;
 }
 

@@ -210,14 +210,6 @@ ngx_queues_cleanup_start(void)
 }
 
 
-static ngx_uint_t
-ngx_queues_cleanup_equal(const ngx_str_t *one, const ngx_str_t *other)
-{
-    return one->len == other->len
-           && ngx_memcmp(one->data, other->data, one->len) == 0;
-}
-
-
 void
 ngx_queues_cleanup_visit(const ngx_str_t *root, const ngx_str_t *directory_id)
 {
@@ -228,7 +220,7 @@ ngx_queues_cleanup_visit(const ngx_str_t *root, const ngx_str_t *directory_id)
 
     own = ngx_queues_cleanup.active ? ngx_queues_files_directory_id() : NULL;
 
-    if (own == NULL || !ngx_queues_cleanup_equal(own, directory_id)) {
+    if (own == NULL || !ngx_queues_text_equal(own, directory_id)) {
         return;
     }
 
@@ -237,7 +229,7 @@ ngx_queues_cleanup_visit(const ngx_str_t *root, const ngx_str_t *directory_id)
     for (q = ngx_queue_head(visits); q != visits; q = ngx_queue_next(q)) {
         visit = ngx_queue_data(q, ngx_queues_cleanup_visit_t, queue);
 
-        if (ngx_queues_cleanup_equal(&visit->root, root)) {
+        if (ngx_queues_text_equal(&visit->root, root)) {
             return;
         }
     }

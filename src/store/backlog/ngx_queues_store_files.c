@@ -113,16 +113,6 @@ ngx_queues_files_add_file(ngx_queues_files_op_t *op,
 }
 
 
-static u_char *
-ngx_queues_files_copy(u_char *p, ngx_str_t *to, const ngx_str_t *from)
-{
-    to->data = p;
-    to->len = from->len;
-
-    return from->len ? ngx_cpymem(p, from->data, from->len) : p;
-}
-
-
 /* Copies a message to p, and names its file.  Returns the end of the copy. */
 
 static u_char *
@@ -148,9 +138,9 @@ ngx_queues_files_set_item(ngx_queues_files_item_t *item, u_char *p,
                                                                reference)
                                - item->reference;
 
-    p = ngx_queues_files_copy(p, &item->file.body, &file->body);
+    p = ngx_queues_text_copy(p, &item->file.body, &file->body);
 
-    return ngx_queues_files_copy(p, &item->file.attributes, &file->attributes);
+    return ngx_queues_text_copy(p, &item->file.attributes, &file->attributes);
 }
 
 

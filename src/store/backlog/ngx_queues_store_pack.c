@@ -56,17 +56,6 @@ static void ngx_queues_pack_done(void *data, ngx_queues_store_result_t *result);
 
 
 static ngx_int_t
-ngx_queues_pack_keep(ngx_pool_t *pool, ngx_str_t *text)
-{
-    if (text->len) {
-        text->data = ngx_pstrdup(pool, text);
-    }
-
-    return (text->len && text->data == NULL) ? NGX_ERROR : NGX_OK;
-}
-
-
-static ngx_int_t
 ngx_queues_pack_copy(ngx_queues_pack_t *pack,
     const ngx_queues_store_sending_t *send)
 {
@@ -83,9 +72,9 @@ ngx_queues_pack_copy(ngx_queues_pack_t *pack,
     m = ngx_palloc(pool, 2 * size + send->n);
 
     if (m == NULL
-        || ngx_queues_pack_keep(pool, &pack->plain.root) != NGX_OK
-        || ngx_queues_pack_keep(pool, &pack->plain.ref) != NGX_OK
-        || ngx_queues_pack_keep(pool, &pack->plain.archive) != NGX_OK)
+        || ngx_queues_text_keep(pool, &pack->plain.root) != NGX_OK
+        || ngx_queues_text_keep(pool, &pack->plain.ref) != NGX_OK
+        || ngx_queues_text_keep(pool, &pack->plain.archive) != NGX_OK)
     {
         return NGX_ERROR;
     }
@@ -98,11 +87,11 @@ ngx_queues_pack_copy(ngx_queues_pack_t *pack,
 
     for (i = 0; i < send->n; i++, m++) {
 
-        if (ngx_queues_pack_keep(pool, &m->body) != NGX_OK
-            || ngx_queues_pack_keep(pool, &m->attributes) != NGX_OK
-            || ngx_queues_pack_keep(pool, &m->id) != NGX_OK
-            || ngx_queues_pack_keep(pool, &m->token) != NGX_OK
-            || ngx_queues_pack_keep(pool, &m->group) != NGX_OK)
+        if (ngx_queues_text_keep(pool, &m->body) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->attributes) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->id) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->token) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->group) != NGX_OK)
         {
             return NGX_ERROR;
         }
@@ -311,7 +300,7 @@ ngx_queues_pack_reference(ngx_queues_pack_t *pack, ngx_uint_t i,
 
     reference = file->reference;
 
-    if (ngx_queues_pack_keep(pack->pool, &reference) != NGX_OK
+    if (ngx_queues_text_keep(pack->pool, &reference) != NGX_OK
         || ngx_queues_base_reason_split(pack->pool,
                                         &pack->plain.messages[i].attributes,
                                         &others, &reason)
@@ -456,7 +445,7 @@ ngx_queues_pack_accept_permit(ngx_queues_pack_t *pack, ngx_str_t text)
         }
     }
 
-    return ngx_queues_pack_keep(pack->pool, &pack->words);
+    return ngx_queues_text_keep(pack->pool, &pack->words);
 }
 
 

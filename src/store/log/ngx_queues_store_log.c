@@ -1,7 +1,6 @@
 
 #include "ngx_queues_store_log_call.h"
 #include "../../base/crypto/ngx_queues_base_siphash.h"
-#include "../../base/crypto/ngx_queues_base_fingerprint.h"
 
 
 /* names are chosen by others, who are not to choose what meets in a table */
@@ -122,8 +121,7 @@ ngx_queues_store_log_table_add(ngx_queues_store_log_table_t *table,
             return number;
         }
 
-        if (slot->scope == scope && ngx_queues_store_log_same(slot->text, text))
-        {
+        if (slot->scope == scope && ngx_queues_text_equal(slot->text, text)) {
             return slot->number;
         }
     }

@@ -30,8 +30,8 @@ ngx_queues_store_log_ack_together(ngx_queues_store_log_ack_t *a,
 {
     return a->place.lane == b->place.lane
            && a->place.queue == b->place.queue
-           && ngx_queues_store_log_same(&a->lease, &b->lease)
-           && ngx_queues_store_log_same(&a->group, &b->group);
+           && ngx_queues_text_equal(&a->lease, &b->lease)
+           && ngx_queues_text_equal(&a->group, &b->group);
 }
 
 

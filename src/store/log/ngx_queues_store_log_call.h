@@ -102,14 +102,6 @@ typedef struct {
 } ngx_queues_log_acks_t;
 
 
-static ngx_inline ngx_uint_t
-ngx_queues_store_log_same(ngx_str_t *a, ngx_str_t *b)
-{
-    return a->len == b->len
-           && (a->len == 0 || ngx_memcmp(a->data, b->data, a->len) == 0);
-}
-
-
 /* of its texts, with what is between them */
 
 static ngx_inline size_t

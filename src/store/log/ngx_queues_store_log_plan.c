@@ -41,8 +41,8 @@ ngx_queues_store_log_push_plan(ngx_queues_store_call_t *call,
         /* the one before is most often of the same partition */
 
         changed = (i == 0
-                   || !ngx_queues_store_log_same(&items[i].queue,
-                                                 &items[i - 1].queue));
+                   || !ngx_queues_text_equal(&items[i].queue,
+                                             &items[i - 1].queue));
         if (changed) {
             queue = ngx_queues_store_log_table_add(&table, 0, 0,
                                                    &items[i].queue,
@@ -53,7 +53,7 @@ ngx_queues_store_log_push_plan(ngx_queues_store_call_t *call,
         }
 
         if (changed
-            || !ngx_queues_store_log_same(&items[i].lane, &items[i - 1].lane))
+            || !ngx_queues_text_equal(&items[i].lane, &items[i - 1].lane))
         {
             lane = ngx_queues_store_log_table_add(&table, 1, queue,
                                                   &items[i].lane, work->nlanes);

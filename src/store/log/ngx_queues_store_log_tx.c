@@ -115,8 +115,7 @@ ngx_queues_store_log_tx_failed(ngx_queues_store_log_work_t *work,
 
     reason = ngx_queues_store_log_reasons;
 
-    while (reason->code.len && !ngx_queues_store_log_same(&reason->code, &code))
-    {
+    while (reason->code.len && !ngx_queues_text_equal(&reason->code, &code)) {
         reason++;
     }
 

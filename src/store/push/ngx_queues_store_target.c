@@ -132,8 +132,7 @@ ngx_queues_store_headers_match(ngx_str_t *headers, ngx_str_t *url)
     stored = ngx_queues_store_headers_part(headers,
                                            NGX_QUEUES_STORE_HEADERS_ORIGIN);
 
-    return stored.len == origin.len
-           && ngx_memcmp(stored.data, origin.data, origin.len) == 0;
+    return ngx_queues_text_equal(&stored, &origin);
 }
 
 
