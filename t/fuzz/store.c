@@ -18,6 +18,10 @@
 #define FUZZ_RECEIPTS  4
 
 
+/* the target links no nginx object, and any checksum of a queue will do */
+uint32_t  ngx_crc32_table256[256];
+
+
 /* as for a project without queues_backlog */
 
 ngx_int_t
