@@ -19,6 +19,7 @@ local Cleanup = require('maintenance.cleanup')
 local GroupRepair = require('groups.repair')
 local StoredReply = require('replies.stored')
 local Sampling = require('maintenance.sampling')
+local Settings = require('queue.settings')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
 
@@ -43,7 +44,7 @@ local function tend(p, now, limit)
         return now
     end
 
-    local h = call('HMGET', p.hot, 'hx', 't')
+    local h = call('HMGET', p.hot, 'hx', 't', 'op')
     local soon, t = tonumber(h[1]), tonumber(h[2])
 
     -- a receive that ends at t, or later, asks for no earlier look
@@ -54,6 +55,11 @@ local function tend(p, now, limit)
             soon = Lib.earlier(soon, Lib.first_score(key, i < 3 and '0'
                                                      or '(' .. Lib.text(now)))
         end
+    end
+
+    -- A batch gets its retry delays when it is split.
+    if Settings.options(h[3]).retry_delays then
+        soon = Lib.earlier(soon, Lib.first_score(p.b))
     end
 
     return max(Lib.earlier(soon, repair_at), now + 1)

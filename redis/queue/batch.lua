@@ -5,6 +5,7 @@
 
 local Batch = ...
 local Lib, Key = require('lib.lib'), require('queue.key')
+local RetryPolicy = require('retries.policy')
 local new_list, hset, zadd, call = Lib.new_list, Lib.hset, Lib.zadd, redis.call
 local try, gmatch, match = redis.pcall, string.gmatch, string.match
 
@@ -83,10 +84,19 @@ end
 -- Returns how many they are.  The caller checks the types of the keys.
 local function take_apart(p, token, record, moment)
     local last, ids = match(record, '^(%d+) (.*)$')
-    local state = token .. ':1:' .. last .. ':' .. last
-    local k = 1
+    local delays, ends = RetryPolicy.of_batch(p, last, tonumber(moment))
+    local history = ':1:' .. last .. ':' .. last
+    local state, k = token .. history, 1
+
+    moment = Lib.text(ends)
 
     for id in gmatch(ids, '[^ ]+') do
+        if delays then
+            local field, deadline = RetryPolicy.apply(p, delays, id, token, 1, ends)
+
+            state, moment = field .. history, Lib.text(deadline)
+        end
+
         hset[k + 1], hset[k + 2] = id, state
         zadd[k + 1], zadd[k + 2] = moment, id
         k = k + 2

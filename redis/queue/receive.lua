@@ -2,7 +2,8 @@
 --
 -- A claim is one receive request: max (messages), token and wait (seconds).  A
 -- list of claims also has their total of messages and their common visibility
--- timeout (seconds).  Its claims share the reads and writes of the queue.
+-- timeout (seconds), and as delays the retry policy if it applies.  Its claims
+-- share the reads and writes of the queue.
 --
 -- Merged requests for one message each are a single claim with the first one's
 -- token.  Only such a claim has "served": how many of them its messages are for.
@@ -41,7 +42,7 @@ local function serve(queue, fields, claims, now)
         claim.max = 1
     end
 
-    claim.no_new = replies == false
+    claim.no_new, claim.delays = replies == false, claims.delays
 
     return { ReceiveDue.receive_due(queue, state, claim, claims.visibility,
                                     now) }
@@ -49,14 +50,22 @@ end
 
 
 -- serve() for pull receives from a queue that is paused or has a retry policy.
--- The policy is applied like a visibility change, which costs more than a
--- combined write but nothing on other queues.
+-- A FIFO queue applies the policy like a visibility change.
 local function serve_with_options(queue, fields, claims, now)
-    if Settings.options(fields[6]).is_paused then
+    local options = Settings.options(fields[6])
+
+    if options.is_paused then
         return { Reply.nothing(queue, claims[1], nil, now) }
     end
 
+    claims.delays = options.retry_delays
+
     local replies = serve(queue, fields, claims, now)
+
+    if not queue.fifo then
+        return replies
+    end
+
     local run = { q = queue.q, gen = queue.gen, is_pull = true,
                   is_receive = true }
 
@@ -77,9 +86,9 @@ local function serve_with_options(queue, fields, claims, now)
 end
 
 
--- One receive, which ignores the pause and the retry policy.  fields are those
--- of State.read().
-function Receive.receive(queue, fields, count, token, visibility, wait, now)
+-- One receive, which ignores the pause.  fields are those of State.read().  delays
+-- is the retry policy of a standard queue, if it applies.
+function Receive.receive(queue, fields, count, token, visibility, wait, now, delays)
     count = within_limits(count)
 
     if queue.fifo then
@@ -89,11 +98,12 @@ function Receive.receive(queue, fields, count, token, visibility, wait, now)
     end
 
     local reply = ReceiveNew.receive_alone(queue, fields, count, token,
-                                           visibility, wait, now)
+                                           visibility, wait, now, delays)
 
     return reply or ReceiveDue.receive_due(
         queue, State.parse(fields),
-        { max = count, token = token, wait = wait, no_new = reply == false },
+        { max = count, token = token, wait = wait, no_new = reply == false,
+          delays = delays },
         visibility, now)
 end
 
@@ -206,14 +216,17 @@ function Receive.handle_receive(root, requests, queue, fields)
     end
 
     local options = queue and fields[6] and Settings.options(fields[6])
-    local has_options = options and (options.is_paused or options.retry_delays)
+    local delays = options and options.retry_delays
+    local has_options = options and (options.is_paused or delays)
 
-    if queue and not (requests[2] or request.merged or has_options) then
+    if queue and not (requests[2] or request.merged
+                      or has_options and (options.is_paused or queue.fifo))
+    then
         local count, wait, visibility = parse_request(queue, request)
 
         request.reply = count and Receive.receive(queue, fields, count,
                                                   request[5], visibility, wait,
-                                                  Context.now())
+                                                  Context.now(), delays)
                         or Report.wrong('receive')
         return
     end

@@ -13,6 +13,7 @@ local Packed, TokenField = require('backlog.packed'), require('queue.token_field
 local Groups, Turns = require('groups.groups'), require('groups.turns')
 local Retry, Settings = require('queue.retry'), require('queue.settings')
 local State = require('queue.state')
+local RetryPolicy = require('retries.policy')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local concat, table_insert, min = table.concat, table.insert, math.min
 
@@ -78,19 +79,27 @@ end
 
 
 -- Returns a message's new record and deadline, and the history for its word in the
--- reply.  All first deliveries of a receive have the same.
-local function describe_delivery(queue, receive, delivery, count, first_receive)
+-- reply.  Without a retry policy, all first deliveries of a receive have the same.
+local function describe_delivery(queue, receive, id, delivery, count, first_receive)
     if not delivery and receive.first_record then
         return receive.first_record, receive.first_deadline, ''
     end
 
     local history = ':' .. Lib.text(count) .. ':'
                     .. (count > 1 and first_receive or receive.now_text)
-    local record = TokenField.hand_over(delivery, receive.token) .. history .. ':'
-                   .. Context.receive_mark .. receive.now_text
-    local deadline = Lib.text(receive.deadline + Retry.backoff(queue, count))
+    local field = TokenField.hand_over(delivery, receive.token)
+    local deadline = receive.deadline + Retry.backoff(queue, count)
 
-    if not delivery and receive.wanted > 1 then
+    if receive.delays then
+        field, deadline = RetryPolicy.apply(queue, receive.delays, id, field, count,
+                                            deadline)
+    end
+
+    local record = field .. history .. ':' .. Context.receive_mark .. receive.now_text
+
+    deadline = Lib.text(deadline)
+
+    if not (delivery or receive.delays) and receive.wanted > 1 then
         receive.first_record, receive.first_deadline = record, deadline
     end
 
@@ -129,7 +138,7 @@ function ReceiveDue.select_message(queue, receive, id, delivery)
         return false
     end
 
-    local record, deadline, history = describe_delivery(queue, receive, delivery,
+    local record, deadline, history = describe_delivery(queue, receive, id, delivery,
                                                         count, first_receive)
 
     receive.words[#receive.words + 1] = id .. history
@@ -145,17 +154,15 @@ function ReceiveDue.select_message(queue, receive, id, delivery)
 end
 
 
--- Selects the due messages of Key.deadlines or Key.delays, without writing.
--- Returns their ids.  A further call continues after them.
-function ReceiveDue.select_due(queue, receive, source)
-    local extra = (receive.cutoff or queue.mrc > 0) and STEP or 0
+-- Selects from the next count due messages of Key.deadlines or Key.delays, and adds
+-- their ids to selected.  Returns whether there may be more.
+local function select_page(queue, receive, source, count, selected)
     local ids = receive.only and (receive.only[source] or {})
                 or call('ZRANGEBYSCORE', queue[source], '-inf',
                         receive.now_text, 'LIMIT', receive[source] or '0',
-                        receive.wanted + extra)
+                        Lib.text(count))
     local deliveries = source == Key.deadlines and ids[1]
                        and call('HMGET', queue[Key.deliveries], unpack(ids))
-    local selected = {}
 
     for index, id in ipairs(ids) do
         receive[source] = (receive[source] or 0) + 1
@@ -169,8 +176,23 @@ function ReceiveDue.select_due(queue, receive, source)
         if receive.wanted == 0
             or (queue.sub and receive.bytes >= Context.pull_bytes)
         then
-            break
+            return false
         end
+    end
+
+    return #ids == count and not receive.only
+end
+
+
+-- Selects due messages without writing, and returns their ids.  It looks further
+-- if it meets expired messages or dead letters.
+function ReceiveDue.select_due(queue, receive, source)
+    local selected = {}
+
+    if select_page(queue, receive, source, receive.wanted, selected)
+        and (receive.cutoff or queue.mrc > 0)
+    then
+        select_page(queue, receive, source, STEP, selected)
     end
 
     return selected
@@ -280,8 +302,9 @@ local function take(queue, state, receive, due)
                                               #entries)
         local lease = { token = receive.token, count = #entries, ids = ids }
 
-        ReceiveNew.lease(queue, state, { lease }, receive.now_text,
-                         Lib.text(receive.deadline + Retry.backoff(queue, 1)))
+        receive.new_deadline = ReceiveNew.lease(
+            queue, state, { lease }, receive.now_text,
+            receive.deadline + Retry.backoff(queue, 1), receive.delays)
         table_insert(receive.words, words)
     end
 end
@@ -323,14 +346,20 @@ local function next_due_time(queue, state, receive, due)
         return Groups.WAITING
     end
 
+    -- More may be due, so the next receive would come this way again anyway.
+    if receive.deliveries[1] and receive.wanted == 0 and not receive.entries
+        and not receive.group_limit
+    then
+        return min(state.next_due, due.first, receive.now)
+    end
+
     if receive.deliveries[1] or receive.gone[1] or receive.dead_letters[1]
         or receive.group_limit and due.delay
     then
         due.first = ReceiveDue.read_due_times(queue, receive.group_limit).first
 
     elseif receive.entries then
-        due.first = Lib.earlier(due.first,
-                                receive.deadline + Retry.backoff(queue, 1))
+        due.first = Lib.earlier(due.first, receive.new_deadline)
     end
 
     return are_waiting and Groups.WAITING or Lib.earlier(state.next_due, due.first)
@@ -362,7 +391,7 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
         dead_letter_queue = queue.mrc > 0 and Dead.dead_letter_queue(queue)
     }
 
-    receive.only, receive.no_new = claim.only, claim.no_new
+    receive.only, receive.no_new, receive.delays = claim.only, claim.no_new, claim.delays
 
     if state.options then
         receive.group_limit = Settings.options(state.options).group_limit
@@ -386,8 +415,8 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     end
 
     if receive.words[2] then
-        if queue.mrc > 0 then
-            Keys.due(queue, receive.deadline)
+        if queue.mrc > 0 or receive.delays then
+            Keys.due(queue, min(receive.deadline, receive.new_deadline or math.huge))
         end
 
         call('HSET', queue.hot, 't', Lib.text(next_due), 'cur', state.cursor,

@@ -8,6 +8,7 @@ local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Receipt, Retry = require('queue.receipt'), require('queue.retry')
 local Packed, Reply = require('backlog.packed'), require('queue.reply')
 local State = require('queue.state')
+local RetryPolicy = require('retries.policy')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, concat, floor, max = redis.pcall, table.concat, math.floor, math.max
 local min = math.min
@@ -110,6 +111,14 @@ local function first_delivery(token, now_text)
 end
 
 
+-- Returns the record and the deadline of a first delivery under a retry policy.
+local function delivery_with_policy(queue, delays, id, token, now_text, ends)
+    local field, deadline = RetryPolicy.apply(queue, delays, id, token, 1, ends)
+
+    return first_delivery(field, now_text), Lib.text(deadline)
+end
+
+
 -- Tracks one message individually.
 local function write_single(queue, id, delivery, deadline_text)
     call('HSET', queue[Key.deliveries], id, delivery)
@@ -140,10 +149,16 @@ end
 
 
 -- Puts new messages in flight and counts them in state.  A lease has a
--- token, count, and ids: consecutive entries, separated by spaces.
-function ReceiveNew.lease(queue, state, leases, now_text, deadline_text)
+-- token, count, and ids: consecutive entries, separated by spaces.  delays is the
+-- retry policy, if it applies.  Returns a time that no deadline precedes.
+function ReceiveNew.lease(queue, state, leases, now_text, deadline, delays)
     local tokens, batches, deliveries, deadlines
-    local first = leases[1]
+    local earliest = delays and deadline - RetryPolicy.EARLY or deadline
+    local first, deadline_text = leases[1], text_of_deadline(earliest)
+
+    if delays then
+        RetryPolicy.watch(queue, earliest)
+    end
 
     now_text = Context.receive_mark .. now_text
 
@@ -156,7 +171,8 @@ function ReceiveNew.lease(queue, state, leases, now_text, deadline_text)
                       deadline_text)
     then
         state.batched = state.batched + first.count
-        return
+
+        return earliest
     end
 
     for index = 1, #leases do
@@ -175,8 +191,15 @@ function ReceiveNew.lease(queue, state, leases, now_text, deadline_text)
             state.single = state.single + lease.count
 
             for _, id in ipairs((Receipt.ids_of(lease.ids))) do
+                local due_text = deadline_text
+
+                if delays then
+                    delivery, due_text = delivery_with_policy(
+                        queue, delays, id, lease.token, now_text, deadline)
+                end
+
                 append_pair(deliveries, id, delivery)
-                append_pair(deadlines, deadline_text, id)
+                append_pair(deadlines, due_text, id)
             end
         end
     end
@@ -192,6 +215,8 @@ function ReceiveNew.lease(queue, state, leases, now_text, deadline_text)
     if batches and batches[1] then
         Batch.write(queue, batches, deadline_text)
     end
+
+    return earliest
 end
 
 
@@ -319,8 +344,9 @@ local function serve_claims(queue, state, claims, entries, now)
                                 ids = ids }
     until count < claim.max or taken == #entries or Context.spent()
 
-    ReceiveNew.lease(queue, state, leases, now_text, text_of_deadline(deadline))
-    save_cursor(queue, state, entries[taken][1], deadline)
+    save_cursor(queue, state, entries[taken][1],
+                ReceiveNew.lease(queue, state, leases, now_text, deadline,
+                                 claims.delays))
 
     return replies
 end
@@ -383,7 +409,7 @@ end
 -- Receive.receive().  A single message, the usual result if the load is spread
 -- over many queues, needs none of the lists.
 function ReceiveNew.receive_alone(queue, fields, count, token, visibility, wait,
-                                  now)
+                                  now, delays)
     local next_due, single = fields[3] + 0, fields[5] + 0
 
     if now >= next_due or fields[4] + single + count > Limits.CAP then
@@ -398,7 +424,7 @@ function ReceiveNew.receive_alone(queue, fields, count, token, visibility, wait,
     end
 
     if entries[2] then
-        local claims = { visibility = visibility,
+        local claims = { visibility = visibility, delays = delays,
                          { max = count, token = token, wait = wait } }
 
         return serve_claims(queue, State.parse(fields), claims, entries,
@@ -413,9 +439,17 @@ function ReceiveNew.receive_alone(queue, fields, count, token, visibility, wait,
     Context.work = Context.work + #(message[4] or '')
                    + (Context.has_packed and Packed.size(message[2]) or #message[2])
 
-    write_single(queue, id,
-                 first_delivery(token, Context.receive_mark .. now_text),
-                 text_of_deadline(deadline))
+    now_text = Context.receive_mark .. now_text
+
+    if delays then
+        write_single(queue, id, delivery_with_policy(queue, delays, id, token,
+                                                     now_text, deadline))
+        RetryPolicy.watch(queue, deadline)
+    else
+        write_single(queue, id, first_delivery(token, now_text),
+                     text_of_deadline(deadline))
+    end
+
     call('HSET', queue.hot, 'cur', id, 'nf', Lib.text(single + 1))
 
     if deadline < next_due then

@@ -14,10 +14,8 @@
 local Retry = ...
 local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
 local Key, Reason = require('queue.key'), require('queue.reason')
-local TokenField = require('queue.token_field')
-local call, floor, min, random = redis.call, math.floor, math.min, math.random
-
-local JITTER = 0.2
+local RetryPolicy, TokenField = require('retries.policy'), require('queue.token_field')
+local call, min = redis.call, math.min
 
 
 -- How many ms a Pub/Sub retry policy adds to the visibility timeout of a
@@ -49,17 +47,6 @@ function Retry.changes_records(lease)
 end
 
 
--- In ms.
-local function policy_delay(delays, count)
-    if not delays or count == 0 then
-        return 0
-    end
-
-    return floor(delays[min(count, #delays)] * 1000
-                 * (1 + JITTER * (2 * random() - 1)))
-end
-
-
 function Retry.expires_by(queue, id, time)
     local value = queue.fifo and call('HGET', queue[Key.fifo_messages], id)
     local sent = value and Fifo.head(value) or not queue.fifo and Lib.sent(id)
@@ -74,7 +61,7 @@ local function plan_retry(queue, lease, id, field, count, ends, now)
     local is_last = queue.mrc > 0 and count >= queue.mrc
     local start = (lease.has_failed or lease.is_unattempted) and now or ends
     local due = (is_last or lease.is_unattempted) and ends
-                or ends + policy_delay(lease.delays, count)
+                or ends + RetryPolicy.delay(lease.delays, count)
 
     if due <= start then
         return due

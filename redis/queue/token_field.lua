@@ -24,6 +24,7 @@
 local TokenField = ...
 local Lib = require('lib.lib')
 local byte, find, match, sub = string.byte, string.find, string.match, string.sub
+local text_of_start = Lib.cached_text()
 
 local MARK = 33                     -- "!"
 local SEPARATOR = '\\t'
@@ -65,6 +66,19 @@ function TokenField.format(field)
     end
 
     return rest == '' and field.token or field.token .. '!' .. rest
+end
+
+
+-- These two complete a field that has at most a failure.
+
+function TokenField.with_wait(text, start, due)
+    return text .. (find(text, '!', 1, true) and SEPARATOR or '!' .. SEPARATOR)
+           .. text_of_start(start) .. '+' .. Lib.text(due - start)
+end
+
+
+function TokenField.with_final(text)
+    return text .. (find(text, '!', 1, true) and '' or '!') .. SEPARATOR .. 'f'
 end
 
 
