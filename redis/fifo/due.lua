@@ -7,6 +7,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Dead, Hooks = require('queue.dead'), require('queue.hooks')
 local Reason, Repair = require('queue.reason'), require('queue.repair')
 local History, Entry = require('queue.sqs_history'), require('queue.entry')
+local Waits = require('retries.waits')
 local call, match, sub = redis.call, string.match, string.sub
 local concat, table_insert = table.concat, table.insert
 local table_remove, min = table.remove, math.min
@@ -45,6 +46,8 @@ local function bury(c, to, g, entries)
     end
 
     for index = 1, n do
+        Fifo.count_failure(c, entries[index])
+
         if History.is_marked(entries[index].first) then
             History.record_dead_letter(p, fields[index], to)
         end
@@ -290,7 +293,7 @@ function FifoDue.sweep_fifo(c, limit)
     local last = call('HGET', p.hot, 'last')
 
     if last and tonumber(match(last, '^%d+')) <= cutoff then
-        call('UNLINK', unpack(p.keys))
+        call('UNLINK', Waits.key(p), unpack(p.keys))
         c.n, c.nb, c.nf = -call('HGET', p.hot, 'n'), -c.had_nb, -c.had_nf
         Fifo.lose_fifo(c, 'ex', -c.n)
     end

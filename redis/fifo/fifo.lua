@@ -27,7 +27,10 @@ local Lib, Hooks = require('lib.lib'), require('queue.hooks')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Totals, Context = require('queue.totals'), require('lib.context')
 local Packed = require('backlog.packed')
+local Waits = require('retries.waits')
+local TokenField = require('queue.token_field')
 local call, gmatch, match = redis.call, string.gmatch, string.match
+local find = string.find
 local concat, max, min = table.concat, math.max, math.min
 
 
@@ -112,6 +115,41 @@ function Fifo.unpacked_size(value)
 end
 
 
+-- Remembers for this call which of a group's entries may be in the index of waits,
+-- so that Fifo.settle() can remove those that have left its list.
+local function remember_waits(queue, group_id, entries)
+    local sequences = {}
+
+    for _, entry in ipairs(entries) do
+        sequences[entry.seq] = find(entry.token, '+', 1, true)
+    end
+
+    Context.fifo_waits = Context.fifo_waits or {}
+    Context.fifo_waits[queue.d .. group_id] = sequences
+end
+
+
+-- Makes the index of waits agree with a group's entries.
+local function index_waits(change, group, entries)
+    local queue, waits = change.p, Waits.change()
+    local indexed = Context.fifo_waits and Context.fifo_waits[queue.d .. group.gid] or {}
+
+    for _, entry in ipairs(entries) do
+        Waits.note(waits, Fifo.field(group, entry.seq),
+                   Waits.score(entry.token, entry.moment, change.now), indexed[entry.seq])
+        indexed[entry.seq] = nil
+    end
+
+    for sequence in pairs(indexed) do
+        Waits.note(waits, Fifo.field(group, sequence), nil, true)
+    end
+
+    Waits.apply(queue, waits)
+    remember_waits(queue, group.gid, entries)
+    change.has_begun_wait = change.has_begun_wait or waits.has_begun
+end
+
+
 -- What was received of a group and is not in a batch; and the group's name.
 function Fifo.received(p, gid)
     local text = call('HGET', p.d, gid)
@@ -129,6 +167,10 @@ function Fifo.received(p, gid)
         list[#list + 1] = { seq = tonumber(seq), token = token,
                             count = tonumber(count), first = first,
                             last = tonumber(last), moment = tonumber(moment) }
+    end
+
+    if find(rest, '+', 1, true) then
+        remember_waits(p, gid, list)
     end
 
     return list, name
@@ -182,6 +224,10 @@ function Fifo.close_fifo(c)
         call('HINCRBY', p.hot, 'n', Lib.text(c.n))
     end
 
+    if c.failures then
+        Totals.add_failures(p, c.failures)
+    end
+
     if c.lost then
         for _, way in ipairs({ 'ex', 'dl', 'dropped', 'rd' }) do
             Totals.lose(p, way, c.lost[way] or 0)
@@ -189,7 +235,7 @@ function Fifo.close_fifo(c)
     end
 
     if c.ready or (p.waits and c.had_nb + c.had_nf >= Limits.CAP_FIFO
-                   and c.nb + c.nf < 0)
+                   and (c.nb + c.nf < 0 or c.has_begun_wait))
     then
         Keys.wake(p)
     end
@@ -200,6 +246,14 @@ end
 function Fifo.lose_fifo(c, way, n)
     c.lost = c.lost or {}
     c.lost[way] = (c.lost[way] or 0) + n
+end
+
+
+-- Counts the attempt of an entry whose delivery is over, unless its reason has.
+function Fifo.count_failure(change, entry)
+    if entry.token and not change.p.sub and TokenField.is_uncounted(entry.token) then
+        change.failures = (change.failures or 0) + 1
+    end
 end
 
 
@@ -245,6 +299,10 @@ function Fifo.settle(c, g, list, turn)
             call('ZREM', p.f, g.name)
         end
 
+        if Context.fifo_waits then
+            index_waits(c, g, list)
+        end
+
         if g.h <= g.t then
             call('HSET', p.g, g.name, Fifo.record_of(g))
             Fifo.stand(c, g, turn)
@@ -266,8 +324,14 @@ function Fifo.settle(c, g, list, turn)
         end
     end
 
-    call('HSET', p.d, g.gid, text_of(g.name, list))
+    local text = text_of(g.name, list)
+
+    call('HSET', p.d, g.gid, text)
     call('HSET', p.g, g.name, Fifo.record_of(g, true))
+
+    if Context.fifo_waits or find(text, '+', #g.name + 1, true) then
+        index_waits(c, g, list)
+    end
 
     if first then
         call('ZREM', p.o, g.name)

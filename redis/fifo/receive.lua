@@ -18,6 +18,7 @@ local Limits, Retry = require('queue.limits'), require('queue.retry')
 local Repair, Reply = require('queue.repair'), require('queue.reply')
 local Reason, History = require('queue.reason'), require('queue.sqs_history')
 local TokenField = require('queue.token_field')
+local Waits = require('retries.waits')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, match = Lib.new_list, redis.call, string.match
 local concat, table_insert, max = table.concat, table.insert, math.max
@@ -273,6 +274,7 @@ local function redeliver(change, group, selection, deadline, reply, words)
             entry.moment, dead = now, dead + 1
 
         elseif value then
+            Fifo.count_failure(change, entry)
             entry.count, delivered = entry.count + 1, delivered + 1
             entry.first = History.mark(entry.count > 1 and entry.first
                                        or Lib.text(now))
@@ -391,7 +393,12 @@ function FifoReceive.receive(queue, fields, claims, now)
         queue = change.p
     end
 
-    local free = max(0, Limits.CAP_FIFO - change.had_nb - change.had_nf)
+    local free = Limits.CAP_FIFO - change.had_nb - change.had_nf
+
+    if free < claims.total then
+        free = max(0, Waits.add_exempt(queue, free, change.had_nf + 0, now))
+    end
+
     local fitting = queue.sub and Hooks.ordered_pull_size(queue, claims.total)
     local replies = take(change, claims, min(free, fitting or free))
 

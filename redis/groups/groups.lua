@@ -15,8 +15,13 @@ Groups.NONE = '0'
 Groups.WAITING = -1             -- the state field t while messages wait in groups
 Groups.REPAIR_PERIOD = 60000    -- ms
 
+-- A parked retry's deadline is this less its group: see groups/parking.lua.
+local PARKED = -300000000000000
+
+Groups.UNPARKED = '(-300000000000000'       -- the bound of the other deadlines
+
 local ATTRIBUTE = '"ezgh.groupId":"'
-local BACKSLASH, MINUS = byte('\\'), byte('-')
+local BACKSLASH, MINUS, DELAYED = byte('\\'), byte('-'), byte('z')
 local SHORT = 10                -- unread messages up to which a queue keeps up
 local SAMPLE = 20               -- groups and messages whose age is read
 
@@ -41,6 +46,30 @@ function Groups.of(body, attributes)
 
     return numbers[name] or remember_number(
         name, Lib.text(max(1, tonumber(sub(redis.sha1hex(name), 1, 12), 16))))
+end
+
+
+-- The group of a stored message.  A dead letter has none, since a redrive looks for
+-- it there.
+function Groups.of_stored(queue, id)
+    local stream, entry_id = Entry.locate(queue, id)
+    local entry = call('XRANGE', stream, entry_id, entry_id)[1]
+    local fields = entry and Lib.by_name(entry[2])
+
+    Context.spend(Entry.size(entry))
+
+    return entry and not find(fields.o or '', ',.*,.*,')
+           and Groups.of(fields.b, fields.a or '') or Groups.NONE
+end
+
+
+function Groups.parked_score(group)
+    return Lib.text(PARKED - group)
+end
+
+
+function Groups.is_parked(deadline)
+    return deadline <= PARKED
 end
 
 
@@ -120,12 +149,8 @@ function Groups.admit_delayed(queue, limit, now, count)
     local groups, scores = {}, {}
 
     for index, id in ipairs(ids) do
-        local entry = call('XRANGE', queue[Key.delayed], sub(id, 2), sub(id, 2))[1]
-
-        groups[index] = entry and Groups.of(entry[2][2], Lib.by_name(entry[2]).a or '')
-                        or Groups.NONE
+        groups[index] = Groups.of_stored(queue, id)
         append_pair(scores, '-' .. groups[index], id)
-        Context.spend(Entry.size(entry))
 
         if Context.spent() then
             break
@@ -141,8 +166,36 @@ function Groups.admit_delayed(queue, limit, now, count)
 end
 
 
--- Frees the slots of messages that have left the queue.  It never fails, because
--- they are gone already.  Returns whether it woke waiting receivers.
+-- Whether a group has messages or retries to deliver.  In doubt, it has.
+local function has_more(queue, group)
+    if try('ZCOUNT', queue[Key.delays], '-' .. group, '-' .. group) ~= 0 then
+        return true
+    end
+
+    local score = Groups.parked_score(group)
+
+    return try('ZCOUNT', queue[Key.deadlines], score, score) ~= 0
+end
+
+
+-- Gives a slot to each of these messages that has none, even above the limit.
+function Groups.take_slots(queue, ids)
+    local slots = queue[Key.slots]
+
+    for index, owner in ipairs(try('HMGET', slots, unpack(ids))) do
+        local group = not owner and byte(ids[index]) == DELAYED
+                      and Groups.of_stored(queue, ids[index])
+
+        if group and group ~= Groups.NONE then
+            call('HSET', slots, ids[index], group)
+            call('HINCRBY', slots, group, '1')
+        end
+    end
+end
+
+
+-- Frees the slots of messages that have stopped running.  It never fails, because
+-- that has happened already.  Returns whether it woke waiting receivers.
 function Groups.free_slots(queue, ids)
     local slots = queue[Key.slots]
     local owners = try('HMGET', slots, unpack(ids))
@@ -167,13 +220,12 @@ function Groups.free_slots(queue, ids)
 
     for _, group in ipairs(groups) do
         local left = try('HINCRBY', slots, group, Lib.text(-freed[group]))
-        local waiting = try('ZCOUNT', queue[Key.delays], '-' .. group, '-' .. group)
 
         if type(left) ~= 'number' or left <= 0 then
             fields[#fields + 1] = group
         end
 
-        if waiting ~= 0 then
+        if has_more(queue, group) then
             turn = turn or call('HGET', queue.hot, 'tn') or '0'
             append_pair(members, turn, group)
         end
@@ -198,6 +250,15 @@ function Groups.next_waiting(queue, after)
                       'LIMIT', '0', '1')
 
     return head[1] and Lib.text(math.abs(head[2])), head[1]
+end
+
+
+-- The group after this score that has parked retries.
+function Groups.next_parked(queue, after)
+    local score = call('ZRANGEBYSCORE', queue[Key.deadlines], after, Lib.text(PARKED),
+                       'WITHSCORES', 'LIMIT', '0', '1')[2]
+
+    return score and Lib.text(PARKED - score)
 end
 
 
@@ -236,4 +297,5 @@ end
 function Groups.count_blocked(queue)
     return call('ZCARD', queue[Key.turns]) > 1 and 0
            or call('ZCOUNT', queue[Key.delays], '-inf', '(0')
+              + call('ZCOUNT', queue[Key.deadlines], '-inf', '(' .. Lib.text(PARKED))
 end

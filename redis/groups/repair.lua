@@ -1,18 +1,20 @@
--- Maintenance of a fair queue.  It moves delayed messages into their groups when
--- they are due, and corrects the slots and turns once a minute.  Older nodes and
+-- Maintenance of a fair queue.  It moves delayed messages and retries into their groups
+-- when they are due, and corrects the slots and turns once a minute.  Older nodes and
 -- lost keys can leak a slot, or leave a group without a turn.
 --
 -- The state field gr is the time of the next repair, or the position of a running
--- one: "slots CURSOR" or "turns SCORE".
+-- one: "slots CURSOR", "turns SCORE" or "parked SCORE".
 
 local GroupRepair = ...
 local Lib, Groups = require('lib.lib'), require('groups.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Repair, Settings = require('queue.repair'), require('queue.settings')
+local Parking = require('groups.parking')
 local call, find, match = redis.call, string.find, string.match
 
 local STEP = 100                -- slots or groups per call
 local ADMITTED = 500            -- due delayed messages per call
+local PARKED = 200              -- due retries per call
 local ADMISSION_GAP = 250       -- ms; receives admit the messages in between
 
 
@@ -58,17 +60,19 @@ local function free_leaked_slots(queue, cursor)
 end
 
 
-local function restore_turns(queue, after, limit)
-    local groups = {}
+-- The phase "turns" has the groups with first attempts, and "parked" those with retries.
+local function restore_turns(queue, phase, after, limit)
+    local groups, is_parked = {}, phase == 'parked'
 
     for index = 1, STEP do
-        groups[index] = Groups.next_waiting(queue, after)
+        groups[index] = (is_parked and Groups.next_parked or Groups.next_waiting)(queue, after)
 
         if not groups[index] then
             break
         end
 
-        after = '(-' .. groups[index]
+        after = '(' .. (is_parked and Groups.parked_score(groups[index])
+                        or '-' .. groups[index])
     end
 
     if groups[1] and Groups.enter(queue, Groups.open(queue, limit, true), groups) > 0
@@ -76,7 +80,11 @@ local function restore_turns(queue, after, limit)
         Keys.wake(queue)
     end
 
-    return groups[STEP] and 'turns ' .. after or nil
+    if groups[STEP] then
+        return phase .. ' ' .. after
+    end
+
+    return not is_parked and restore_turns(queue, 'parked', '-inf', limit) or nil
 end
 
 
@@ -97,8 +105,9 @@ local function repair(queue, limit, position, now)
     position = cursor and free_leaked_slots(queue, cursor) or position
 
     if not find(position, '^slots %d+$') then
-        position = restore_turns(queue, match(position, '^turns (%(%-%d+)$') or '-inf',
-                                 limit)
+        local phase, after = match(position, '^(%a+) (%(%-%d+)$')
+
+        position = restore_turns(queue, phase or 'turns', after or '-inf', limit)
     end
 
     call('HSET', queue.hot, 'gr', position or Lib.text(now + Groups.REPAIR_PERIOD))
@@ -133,8 +142,9 @@ function GroupRepair.tend(queue, now)
     local options, position, next_due = unpack(call('HMGET', queue.hot, 'op', 'gr',
                                                     't'))
     local limit = Settings.options(options).group_limit
+    local has_more = limit and Parking.park(queue, limit, now, PARKED)
 
-    if call('XLEN', queue[Key.delayed]) == 0 then
+    if call('XLEN', queue[Key.delayed]) == 0 and not Groups.next_parked(queue, '-inf') then
         call('UNLINK', queue[Key.turns], queue[Key.slots])
 
         if tonumber(next_due) < 0 then
@@ -142,9 +152,13 @@ function GroupRepair.tend(queue, now)
         end
 
     elseif limit then
-        return Lib.earlier(repair(queue, limit, position, now),
-                           admit_delayed(queue, limit, now))
+        local soon = Lib.earlier(repair(queue, limit, position, now),
+                                 admit_delayed(queue, limit, now))
+
+        return has_more and now or soon
     end
+
+    return has_more and now or nil
 end
 
 

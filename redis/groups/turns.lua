@@ -1,18 +1,21 @@
--- Divides a receive among the groups of a fair queue, and between them and the
--- retries.  It only selects messages; queue/receive_due.lua leases them.
+-- Divides a receive among the groups of a fair queue, and each group's share between
+-- its retries and its first attempts.  It only selects messages;
+-- queue/receive_due.lua leases them.
 --
--- The state field tn is the last turn given.  tr is 1 if the retries get the odd
--- message of the next receive.
+-- The state field tn is the last turn given.
 
 local Turns = ...
 local Lib, Groups = require('lib.lib'), require('groups.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, ReceiveDue = require('queue.limits'), require('queue.receive_due')
+local Parking = require('groups.parking')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
-local ceil, floor, min = math.ceil, math.floor, math.min
+local ceil, floor, min, random = math.ceil, math.floor, math.min, math.random
 
 local NONE = '0'                -- Groups.NONE
 local ADMITTED = 50             -- due delayed messages that join per receive
+local PARKED = 50               -- due retries that do
+local DELAYED = string.byte('z')
 local MAX_EMPTY_TURNS = 200     -- per receive: of groups that have nothing to give
 
 
@@ -53,46 +56,136 @@ local function waiting_ids(queue, receive, group, count)
 end
 
 
--- Selects up to count of a group's messages.  held is its number of slots, if
--- they are counted.  Returns whether it keeps its turn.
-local function serve_group(queue, receive, group, count, held)
-    if held and held >= receive.group_limit then
-        return false
+-- Selects a message, and gives it a slot if its group's slots are counted.  Messages
+-- of the plain stream hold none, because their acks would not free it.
+local function select_in_group(queue, receive, group, id, record)
+    local is_selected = ReceiveDue.select_message(queue, receive, id, record)
+
+    if is_selected and receive.held[group] and string.byte(id) == DELAYED then
+        receive.held[group] = receive.held[group] + 1
+        append_pair(receive.slots, id, group)
     end
 
-    local ids, has_more = waiting_ids(
-        queue, receive, group, held and min(count, receive.group_limit - held) or count)
+    return is_selected
+end
+
+
+-- Selects up to count of a group's first attempts.  Returns whether it has more.
+local function serve_waiting(queue, receive, group, count)
+    local ids, has_more = waiting_ids(queue, receive, group, count)
 
     for index = 1, #ids do
-        if ReceiveDue.select_message(queue, receive, ids[index]) then
+        if select_in_group(queue, receive, group, ids[index]) then
             receive.undelayed[#receive.undelayed + 1] = ids[index]
-
-            if held then
-                held = held + 1
-                append_pair(receive.slots, ids[index], group)
-            end
         end
     end
 
     receive.seen[group] = (receive.seen[group] or 0) + #ids
-    receive.held[group] = held
-    receive.are_waiting = receive.are_waiting or has_more
 
-    return has_more and not (held and held >= receive.group_limit)
+    return has_more
 end
 
 
--- Messages without a group: delayed ones that are due, then the plain stream.
--- They always keep their turn, because a send does not give them one.
+-- The same for messages without a group: delayed ones that are due, then the plain
+-- stream.
 local function serve_ungrouped(queue, state, receive, count)
     local rest = receive.wanted - count
 
-    receive.is_ungrouped_empty =
-        not serve_group(queue, receive, NONE, count)
-        and receive.wanted > rest
-        and not ReceiveDue.select_new(queue, state, receive, receive.wanted - rest)
+    if serve_waiting(queue, receive, NONE, count) then
+        receive.are_waiting = true
+        return true
+    end
 
-    return true
+    return receive.wanted == rest
+           or ReceiveDue.select_new(queue, state, receive, receive.wanted - rest)
+end
+
+
+-- Returns the parked ids of a group that a receive may take, and one more if there is
+-- one.  Equal scores are in the order of their ids, in which a job that keeps failing
+-- would starve the others.  So half of the receives start at a random one.
+local function read_parked(queue, receive, group)
+    local key, score = queue[Key.deadlines], Groups.parked_score(group)
+    local count = receive.wanted + 1
+    local ids = call('ZRANGEBYSCORE', key, score, score, 'LIMIT', '0', Lib.text(count))
+
+    if ids[2] and random() < 0.5 then
+        local first = call('ZCOUNT', key, '-inf', '(' .. score)
+        local size = call('ZCOUNT', key, score, score)
+        local skipped = random(0, size - 1)
+        local later = call('ZRANGE', key, first + skipped,
+                           first + min(skipped + count, size) - 1)
+
+        ids = Lib.extend(later, { unpack(ids, 1, min(skipped, count - #later)) })
+    end
+
+    ids.taken, ids.has_more = 0, #ids == count
+
+    return ids
+end
+
+
+-- Selects up to count of a group's retries.  Returns whether it has more.
+local function serve_parked(queue, receive, group, count)
+    local ids = receive.parked[group] or read_parked(queue, receive, group)
+    local first, last = ids.taken + 1, min(ids.taken + count, #ids)
+
+    receive.parked[group] = ids
+
+    if receive.new_only or first > last then
+        receive.is_unfinished = receive.is_unfinished or first > #ids and ids.has_more
+
+        return first <= #ids or ids.has_more
+    end
+
+    for index, record in ipairs(call('HMGET', queue[Key.deliveries],
+                                     unpack(ids, first, last))) do
+        select_in_group(queue, receive, group, ids[first + index - 1], record)
+    end
+
+    ids.taken = last
+
+    return last < #ids or ids.has_more
+end
+
+
+-- Gives a group a turn for up to count messages.  Retries get half, and whatever the
+-- first attempts leave.  held is its number of slots, if they are counted.  Returns
+-- whether it keeps its turn, as group 0 always does, because no send gives it one.
+local function serve_group(queue, state, receive, group, count, held)
+    if held and held >= receive.group_limit then
+        return false
+    end
+
+    local rest = receive.wanted - (held and min(count, receive.group_limit - held) or count)
+    local has_retries, has_more
+
+    receive.held[group] = held
+
+    if receive.has_parked then
+        has_retries = serve_parked(queue, receive, group,
+                                   floor((receive.wanted - rest + random(0, 1)) / 2))
+    end
+
+    if group == NONE then
+        has_more = serve_ungrouped(queue, state, receive, receive.wanted - rest)
+    else
+        has_more = serve_waiting(queue, receive, group, receive.wanted - rest)
+        receive.are_waiting = receive.are_waiting or has_more
+    end
+
+    if has_retries and receive.wanted > rest then
+        has_retries = serve_parked(queue, receive, group, receive.wanted - rest)
+    end
+
+    if group == NONE then
+        receive.is_ungrouped_empty = not (has_more or has_retries and not receive.new_only)
+
+        return true
+    end
+
+    return (has_more or has_retries)
+           and not (held and receive.held[group] >= receive.group_limit)
 end
 
 
@@ -103,6 +196,7 @@ local function next_groups(queue, receive)
 
     if not (groups[2] or next(receive.seen)) then
         local group = Groups.next_waiting(queue, '-inf')
+                      or receive.has_parked and Groups.next_parked(queue, '-inf')
 
         if group and Groups.enter(queue, Groups.open(queue, receive.group_limit, true),
                                   { group }) > 0
@@ -136,9 +230,9 @@ local function serve_round(queue, state, receive, groups)
         if wanted == 0 then
             receive.are_waiting = receive.are_waiting or group ~= NONE
 
-        elseif group == NONE and serve_ungrouped(queue, state, receive, share)
-            or serve_group(queue, receive, group, share, counts and (
-                   receive.held[group] or tonumber(counts[index]) or 0))
+        elseif serve_group(queue, state, receive, group, share,
+                           counts and group ~= NONE
+                           and (receive.held[group] or tonumber(counts[index]) or 0))
         then
             receive.turn = receive.turn + 1
             append_pair(kept, Lib.text(receive.turn), group)
@@ -162,7 +256,7 @@ local function serve_groups(queue, state, receive)
     while receive.wanted > 0 do
         local groups = next_groups(queue, receive)
 
-        receive.is_unfinished = empty >= MAX_EMPTY_TURNS
+        receive.is_unfinished = receive.is_unfinished or empty >= MAX_EMPTY_TURNS
 
         if receive.is_unfinished or not groups[1] then
             break
@@ -172,61 +266,71 @@ local function serve_groups(queue, state, receive)
     end
 
     if receive.wanted > 0 and not receive.is_ungrouped_empty then
-        serve_ungrouped(queue, state, receive, receive.wanted)
+        serve_group(queue, state, receive, NONE, receive.wanted)
     end
 end
 
 
--- Selects up to count retries, and returns their number.
-local function serve_retries(queue, receive, count)
-    local rest = receive.wanted - count
+-- Selects the retry that a probe has chosen, if its group has a free slot.
+local function serve_chosen(queue, receive, id)
+    local group = receive.group_limit > 0 and Groups.of_stored(queue, id) or NONE
+    local slots = group ~= NONE and call('HMGET', queue[Key.slots], group, id)
+    local record = call('HGET', queue[Key.deliveries], id)
 
-    if count == 0 then
-        return 0
+    -- It may have been dead-lettered since, or still hold its slot.
+    receive.held[group] = slots and not slots[2] and (tonumber(slots[1]) or 0)
+
+    if record and not (receive.held[group] and receive.held[group] >= receive.group_limit)
+    then
+        select_in_group(queue, receive, group, id, record)
+    end
+end
+
+
+-- Moves what is due into its groups.  Maintenance continues with the retries, so
+-- that one group's many do not keep the others from their turns.
+local function admit_due(queue, receive, due)
+    local now, limit = receive.now, receive.group_limit
+
+    receive.has_parked = due.has_parked
+
+    if due.delay and due.delay <= now then
+        receive.may_find_more = Groups.admit_delayed(queue, limit, now, ADMITTED)
     end
 
-    receive.wanted = count
+    if due.single and due.single <= now then
+        local has_more = Parking.park(queue, limit, now, PARKED)
 
-    local selected = #ReceiveDue.select_due(queue, receive, Key.deadlines)
+        receive.has_parked, receive.may_find_more = true, receive.may_find_more or has_more
 
-    receive.wanted = receive.wanted + rest
-
-    return selected
+        if has_more or due.batch and due.batch <= now then
+            Keys.due(queue, now)
+        end
+    end
 end
 
 
 -- Selects the messages of a receive.  Sets receive.are_waiting if groups are known
--- to have more, receive.may_find_more if due messages have yet to join them, and
+-- to have more, receive.has_parked if there may be parked retries,
+-- receive.may_find_more if due messages have yet to join their groups, and
 -- receive.is_unfinished if it stopped early.
 function Turns.select(queue, state, receive, due)
-    local turn, odd = unpack(call('HMGET', queue.hot, 'tn', 'tr'))
-    local has_retries = due.single and due.single <= receive.now
-                        and not receive.new_only
     local wanted = receive.wanted
 
-    if due.delay and due.delay <= receive.now then
-        receive.may_find_more = Groups.admit_delayed(queue, receive.group_limit,
-                                                     receive.now, ADMITTED)
-    end
+    receive.turn = tonumber(call('HGET', queue.hot, 'tn')) or 0
+
+    admit_due(queue, receive, due)
 
     receive.group_limit = effective_limit(queue, state, receive.group_limit)
-    receive.turn, receive.seen = tonumber(turn) or 0, {}
+    receive.seen, receive.parked = {}, receive.has_parked and {}
     receive.undelayed, receive.slots, receive.held = new_list(wanted), {}, {}
     receive.deliveries, receive.deadlines = new_list(2 * wanted), new_list(2 * wanted)
 
-    local retries = has_retries and serve_retries(
-        queue, receive, floor((wanted + (odd == '1' and 1 or 0)) / 2)) or 0
-
-    serve_groups(queue, state, receive)
-
-    local first_attempts = wanted - retries - receive.wanted
-
-    if has_retries then
-        retries = retries + serve_retries(queue, receive, receive.wanted)
+    if receive.only then
+        serve_chosen(queue, receive, receive.only[Key.deadlines][1])
+    else
+        serve_groups(queue, state, receive)
     end
-
-    receive.odd = first_attempts > retries and '1'
-                  or first_attempts < retries and '0' or odd or '0'
 end
 
 
@@ -235,7 +339,7 @@ function Turns.hold_slots(queue, receive)
     local fields = receive.slots
 
     for group, held in pairs(fields[1] and receive.held or {}) do
-        if held > 0 then
+        if held and held > 0 then
             append_pair(fields, group, Lib.text(held))
         end
     end
@@ -244,9 +348,11 @@ function Turns.hold_slots(queue, receive)
 end
 
 
--- Whether messages still wait in groups after a receive.
-function Turns.are_waiting(queue, receive)
-    if receive.are_waiting or Groups.next_waiting(queue, '-inf') then
+-- Whether messages or retries still wait in groups after a receive.
+function Turns.are_waiting(queue, receive, due)
+    if receive.are_waiting or Groups.next_waiting(queue, '-inf')
+        or (receive.has_parked or due.has_parked) and Groups.next_parked(queue, '-inf')
+    then
         return true
     end
 

@@ -22,6 +22,7 @@ function Context.reset()
     Context.limit = false       -- see lib/quota.lua
     Context.room = false        -- see lib/growth.lua
     Context.has_packed = false  -- it has opened a queue with packed messages
+    Context.fifo_waits = false  -- see fifo/fifo.lua
     Context.receive_mark = ''   -- see queue/sqs_history.lua
 end
 

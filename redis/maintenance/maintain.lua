@@ -20,6 +20,7 @@ local GroupRepair = require('groups.repair')
 local StoredReply = require('replies.stored')
 local Sampling = require('maintenance.sampling')
 local Settings = require('queue.settings')
+local Audit = require('retries.audit')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
 local max, min = math.max, math.min
 
@@ -133,7 +134,9 @@ local function look_after(root, q, now)
         call('HSET', p.hot, 't', '0', 'hx', '0')
     end
 
-    return p and (p.fifo and tend_fifo or tend)(p, now, 100)
+    local soon = p and (p.fifo and tend_fifo or tend)(p, now, 100)
+
+    return p and not p.sub and Lib.earlier(soon, Audit.tend(p, now, 100)) or soon
 end
 
 

@@ -8,6 +8,7 @@
 --     batched      how many messages leave batches
 --     singles      ids of individually tracked messages
 --     delayed      those of them that are in the delayed stream
+--     waits        those of them that may be in the index of waits
 
 local AckStandard = ...
 local Lib, Batch = require('lib.lib'), require('queue.batch')
@@ -15,11 +16,13 @@ local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, Receipt = require('queue.limits'), require('queue.receipt')
 local Groups, Entry = require('groups.groups'), require('queue.entry')
 local TokenField = require('queue.token_field')
+local Waits = require('retries.waits')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local byte, find, match = string.byte, string.find, string.match
 local sub, concat, table_insert = string.sub, table.concat, table.insert
 
 local DELAYED = byte('z')       -- starts the ids of the delayed stream
+local COLON = byte(':')         -- follows a token that has no failure or wait
 
 
 local function first_id(ids)
@@ -174,6 +177,11 @@ local function find_singles(queue, removal, receipts, cutoff, results)
             removal.singles = removal.singles or new_list(#ids)
             table_insert(removal.singles, id)
 
+            if find(deliveries[index], '!', 1, true) then
+                removal.waits = removal.waits or {}
+                table_insert(removal.waits, id)
+            end
+
             if entry_id == id then
                 table_insert(removal.entries, id)
             else
@@ -280,6 +288,10 @@ local function remove(queue, removal)
         call('ZREM', queue[Key.deadlines], unpack(removal.singles))
         call('HDEL', queue[Key.deliveries], unpack(removal.singles))
     end
+
+    if removal.waits then
+        Waits.remove(queue, removal.waits)
+    end
 end
 
 
@@ -317,8 +329,9 @@ end
 -- batches.  Returns its result, and whether it woke waiting receivers.
 function AckStandard.ack_single(queue, token, id)
     local deliveries, deadlines = queue[Key.deliveries], queue[Key.deadlines]
+    local record = call('HGET', deliveries, id)
 
-    if not TokenField.record_has_token(call('HGET', deliveries, id), token) then
+    if not TokenField.record_has_token(record, token) then
         return '0', false
     end
 
@@ -334,6 +347,10 @@ function AckStandard.ack_single(queue, token, id)
     else
         call('ZREM', deadlines, id)
         call('HDEL', deliveries, id)
+    end
+
+    if byte(record, #token + 1) ~= COLON then
+        Waits.remove(queue, { id })
     end
 
     if was_full then

@@ -6,6 +6,8 @@
 local Batch = ...
 local Lib, Key = require('lib.lib'), require('queue.key')
 local RetryPolicy = require('retries.policy')
+local Waits = require('retries.waits')
+local Context = require('lib.context')
 local new_list, hset, zadd, call = Lib.new_list, Lib.hset, Lib.zadd, redis.call
 local try, gmatch, match = redis.pcall, string.gmatch, string.match
 
@@ -86,7 +88,7 @@ local function take_apart(p, token, record, moment)
     local last, ids = match(record, '^(%d+) (.*)$')
     local delays, ends = RetryPolicy.of_batch(p, last, tonumber(moment))
     local history = ':1:' .. last .. ':' .. last
-    local state, k = token .. history, 1
+    local state, k, waits = token .. history, 1, delays and Waits.change()
 
     moment = Lib.text(ends)
 
@@ -95,6 +97,7 @@ local function take_apart(p, token, record, moment)
             local field, deadline = RetryPolicy.apply(p, delays, id, token, 1, ends)
 
             state, moment = field .. history, Lib.text(deadline)
+            Waits.note(waits, id, Waits.score(field, deadline, Context.now()))
         end
 
         hset[k + 1], hset[k + 2] = id, state
@@ -107,6 +110,10 @@ local function take_apart(p, token, record, moment)
     call('ZADD', unpack(zadd, 1, k))
     call('HDEL', p.e, token)
     call('ZREM', p.b, token)
+
+    if waits then
+        Waits.apply(p, waits)
+    end
 
     local count = (k - 1) / 2
 

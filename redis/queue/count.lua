@@ -10,6 +10,7 @@ local Message, Queue = require('queue.message'), require('queue.queue')
 local Records, Totals = require('queue.records'), require('queue.totals')
 local Settings, Version = require('queue.settings'), require('backlog.version')
 local Folders = require('backlog.folders')
+local Audit, Waits = require('retries.audit'), require('retries.waits')
 local call, floor, max = redis.call, math.floor, math.max
 
 
@@ -78,7 +79,7 @@ end
 
 
 -- Brings a queue up to now, and returns its totals with visible, in_flight,
--- delayed, oldest_age (seconds; -1: no message) and more (work may be left).
+-- delayed, retrying, oldest_age (seconds; -1: no message) and more (work may be left).
 function Count.of(queue, now)
     if Context.is_read_only then
         return Estimate.counts(queue, now)
@@ -100,7 +101,14 @@ function Count.of(queue, now)
         counts, _, oldest = Totals.totals(queue)
     end
 
+    local audit_at = not queue.sub and Audit.tend(queue, now, 1000)
+
+    if audit_at then
+        Keys.due(queue, audit_at)
+    end
+
     counts.visible, counts.in_flight, counts.delayed = Count.counts(queue, now)
+    counts.retrying = Waits.count(queue, now, counts.in_flight)
     counts.oldest_age = oldest and max(0, floor((now - oldest) / 1000)) or -1
     counts.more = more
 

@@ -55,6 +55,15 @@ function Dead.full(p)
 end
 
 
+-- Whether a standard queue's message with this record, which may be false, gets no
+-- further attempt.
+function Dead.is_exhausted(queue, record)
+    local count = match(record or '', '^[^:]*:(%d+):')
+
+    return count and (tonumber(count) >= queue.mrc or TokenField.is_final(record))
+end
+
+
 -- Keys of a wrong type fail here.
 function Dead.can_move(p, to)
     Message.can_drop(p)
@@ -149,6 +158,14 @@ function Dead.bury(p, to, ids, now)
         end)
     end
 
+    local failed = 0
+
+    for index = 1, p.sub and 0 or n do
+        failed = failed + (TokenField.is_uncounted(state_of[ids[index]]) and 1 or 0)
+    end
+
+    Totals.add_failures(p, failed)
+
     if full then
         Keys.wake(p)
     end
@@ -172,9 +189,7 @@ function Dead.bury_ended(p, now, limit)
     local ids, dead, again = Lib.names(list), {}, {}
 
     for i, state in ipairs(call('HMGET', p.d, unpack(ids))) do
-        local count = match(state or '', '^[^:]*:(%d+):')
-
-        if count and (tonumber(count) >= p.mrc or TokenField.is_final(state)) then
+        if Dead.is_exhausted(p, state) then
             dead[#dead + 1] = ids[i]
         else
             Lib.append_pair(again, Lib.text(list[i * 2] - Dead.AGAIN), ids[i])

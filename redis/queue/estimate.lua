@@ -4,6 +4,7 @@ local Estimate = ...
 local Fifo = require('fifo.fifo')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Totals = require('queue.totals')
+local Waits = require('retries.waits')
 local call, match = redis.call, string.match
 local floor, max, min = math.floor, math.max, math.min
 
@@ -72,7 +73,8 @@ local function oldest_fifo(plan)
 end
 
 
--- Returns how many of the stored messages are visible, in flight and delayed.
+-- Returns how many of the stored messages are visible, in flight and delayed, and
+-- how many of those in flight wait for a retry.
 function Estimate.states(plan, now, stored)
     local after = '(' .. Lib.text(now)
     local batched, single = unpack(call('HMGET', plan.hot, 'nb', 'nf'))
@@ -81,7 +83,8 @@ function Estimate.states(plan, now, stored)
                       + (plan.fifo and count_in_flight(plan.f, single, after)
                          or call('ZCOUNT', plan.f, after, '+inf'))
 
-    return max(0, stored - in_flight - delayed), in_flight, delayed
+    return max(0, stored - in_flight - delayed), in_flight, delayed,
+           Waits.count(plan, now, in_flight)
 end
 
 
@@ -89,7 +92,7 @@ end
 function Estimate.counts(plan, now)
     local counts, stored, oldest = Totals.totals(plan)
 
-    counts.visible, counts.in_flight, counts.delayed
+    counts.visible, counts.in_flight, counts.delayed, counts.retrying
         = Estimate.states(plan, now, stored)
 
     if plan.fifo then

@@ -5,6 +5,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Batch = require('lib.project'), require('queue.batch')
 local Limits, Totals = require('queue.limits'), require('queue.totals')
 local Groups = require('groups.groups')
+local Waits = require('retries.waits')
 local call, min = redis.call, math.min
 
 
@@ -15,7 +16,10 @@ function Message.drop(p, stream, ids, raw)
     local n = call('XDEL', stream, unpack(raw))
 
     call('ZREM', p.f, unpack(ids))
-    call('HDEL', p.d, unpack(ids))
+
+    if call('HDEL', p.d, unpack(ids)) > 0 and not p.sub then
+        Waits.remove(p, ids)
+    end
 
     if stream == p.z then
         call('ZREM', p.y, unpack(ids))

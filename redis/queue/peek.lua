@@ -4,18 +4,19 @@ local Peek = ...
 local Fifo, Records = require('fifo.fifo'), require('queue.records')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Scan = require('queue.scan')
+local Waits = require('retries.waits')
 local call, find, format = redis.call, string.find, string.format
 local gmatch, match = string.gmatch, string.match
-local max, min = math.max, math.min
+local floor, max, min = math.floor, math.max, math.min
 
 
-local function show(scan, id, token, count, first)
+local function show(scan, id, token, count, first, deadline)
     local entry = Lib.sent(id) > scan.cutoff and Scan.scan_entry(scan, id)
 
     if entry then
         Scan.show_entry(scan, id, entry, count or '0', first or '0',
                         scan.label == 'd' and scan.score)
-        Scan.show_retry(scan, token or '', scan.score)
+        Scan.show_retry(scan, token or '', deadline or scan.score)
     end
 end
 
@@ -248,10 +249,54 @@ local function peek_fifo(scan, state)
 end
 
 
+-- Shows a member of the index of waits, if its record agrees.
+local function show_waiting(scan, id)
+    local plan = scan.plan
+
+    if not plan.fifo then
+        local record = call('HGET', plan.d, id) or ''
+        local token, count, first = match(record, '^([^:]*):(%d+):(%d+):')
+        local deadline = tonumber(call('ZSCORE', plan.f, id))
+
+        if token and deadline and (Waits.score(token, deadline, scan.now) or 0) > 0 then
+            show(scan, id, token, count, first, deadline)
+        end
+
+        return
+    end
+
+    local group_id, sequence = match(id, '^(%d+):(%d+)$')
+    local entries, name = Fifo.received(plan, group_id or '')
+
+    scan.reads = scan.reads + floor(#entries / 10)
+
+    for _, entry in ipairs(entries) do
+        if entry.seq == tonumber(sequence)
+            and (Waits.score(entry.token, entry.moment, scan.now) or 0) > 0
+        then
+            show_fifo(scan, { gid = group_id, name = name }, entry.seq, entry.count,
+                      entry.first, entry)
+        end
+    end
+end
+
+
+-- The second phase has the waits that maintenance has yet to begin.
+local function peek_waiting(scan)
+    local key = Waits.key(scan.plan)
+
+    scan.unreceived = 0
+
+    Scan.scan_index(scan, key, Lib.text(scan.now), '+inf', show_waiting)
+    Scan.scan_index(scan, key, Lib.text(-scan.now - 1), '0', show_waiting)
+end
+
+
 -- peek: a page of the messages in one state.
--- state: v visible, f in flight, d delayed.  limit is at most 100.  cursor is
--- empty at the start and at the end.  For retries, see Scan.scan_results().  The
--- packed part is a receive reply with count and first in every word, 0 if never
+-- state: v visible, f in flight, w those of them that wait for a retry, d delayed.
+-- limit is at most 100.  cursor is empty at the start and at the end.  For retries,
+-- see Scan.scan_results().  The packed
+-- part is a receive reply with count and first in every word, 0 if never
 -- received, and then the due time of a standard queue's delayed message.
 -- Errors: NOQUEUE; LIMIT (invalid cursor).
 -- Cost: one scan step.
@@ -263,13 +308,14 @@ function Peek.peek(root, args)
         return Report.noqueue()
     end
 
-    if not limit or not find(state, '^[vfd]$') then
+    if not limit or not find(state, '^[vfwd]$') then
         return Report.wrong('peek')
     end
 
     local scan = Scan.open_scan(plan, state, args[4] or '',
                                 max(1, min(limit, 100)))
-    local peek = plan.fifo and peek_fifo or peek_standard
+    local peek = state == 'w' and peek_waiting or plan.fifo and peek_fifo
+                 or peek_standard
 
     if not scan then
         return Report.err('LIMIT', 'invalid cursor')

@@ -11,6 +11,7 @@ local Deduplication = require('queue.deduplication')
 local Delay, Arguments = require('queue.delay'), require('lib.arguments')
 local GroupRepair = require('groups.repair')
 local StoredReply = require('replies.stored')
+local Totals, Waits = require('queue.totals'), require('retries.waits')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local find, match = string.find, string.match
 local sub, floor, max, min = string.sub, math.floor, math.max, math.min
@@ -56,7 +57,7 @@ end
 
 function Queue.unlink(p)
     call('UNLINK', unpack(p.keys))
-    call('UNLINK', Keys.exit_keys(p))
+    call('UNLINK', Waits.key(p), Keys.exit_keys(p))
     StoredReply.forget(p.root, p.q)
 end
 
@@ -318,6 +319,7 @@ Queue.queue_purge = Queue.with_settings(function(root, _, p, s)
     Records.reset_state(p.hot,
                         Keys.pack(sub(p.s, 1, 1), p.q, Lib.text(p.gen + 1), low, s))
     call('HSET', Keys.queue(root, p.q), 'gen', Lib.text(p.gen + 1))
+    call('HDEL', p.hot, Totals.failures_field(p), 'wa')
     Queue.unlink(p)
 
     return 1

@@ -7,6 +7,8 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Limits, Settings = require('queue.limits'), require('queue.settings')
 local Retry, TokenField = require('queue.retry'), require('queue.token_field')
+local Groups, Totals = require('groups.groups'), require('queue.totals')
+local Waits = require('retries.waits')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local concat, min = table.concat, math.min
 
@@ -119,7 +121,7 @@ end
 
 
 -- Updates the record of a standard queue's message for a lease, whose visibility
--- timeout ends at a time.  Returns the message's deadline.
+-- timeout ends at a time.  Returns the message's deadline and token field.
 local function update_record(queue, lease, id, record, ends, now)
     local token, count, first, last = match(record, '^([^:]*):(%d+):(%d+):(%d+)$')
     local delivery = { token = token, count = tonumber(count), first = first }
@@ -129,17 +131,30 @@ local function update_record(queue, lease, id, record, ends, now)
     call('HSET', queue.d, id,
          concat({ delivery.token, delivery.count, delivery.first, last }, ':'))
 
-    return deadline
+    return deadline, delivery.token
+end
+
+
+-- In a fair queue, a message holds a slot only while it runs.  A late extension makes
+-- it run again.
+local function update_slots(queue, limit, ids_by_state)
+    Waits.free_slots(queue, ids_by_state.waiting)
+    Waits.free_slots(queue, ids_by_state.due, true)
+
+    if limit > 0 and ids_by_state.running[1] then
+        Groups.take_slots(queue, ids_by_state.running)
+    end
 end
 
 
 -- Moves the ends of single messages: the ids, each with a group and a place in
--- out in singles.  Returns the first end, and whether one came to be earlier
--- while somebody waits.
-local function move_singles(p, ids, singles, cutoff, now, out, seen)
+-- out in singles.  Returns the first end, whether one came to be earlier while
+-- somebody waits, and whether a wait for a retry began.  limit is that of a fair queue.
+local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
     local states = call('HMGET', p.d, unpack(ids))
     local old = p.waits and call('ZMSCORE', p.f, unpack(ids))
-    local moves, first, earlier = {}, nil, false
+    local moves, first, earlier, waits = {}, nil, false, nil
+    local ids_by_state = limit and { running = {}, waiting = {}, due = {} }
 
     for i, id in ipairs(ids) do
         local state, g = states[i], singles[i].group
@@ -158,8 +173,17 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen)
                      match(state, '^.*:') .. Lib.text(moment - Limits.HOLD))
             end
 
-            if Retry.changes_records(g) or find(state, '!', 1, true) then
-                moment = update_record(p, g, id, state, moment, now)
+            local has_details, field, score = find(state, '!', 1, true), nil, nil
+
+            if has_details or Retry.changes_records(g) then
+                moment, field = update_record(p, g, id, state, moment, now)
+                waits, score = waits or Waits.change(), Waits.score(field, moment, now)
+                Waits.note(waits, id, score, has_details)
+            end
+
+            if limit then
+                table.insert(ids_by_state[moment <= now and 'due'
+                                          or (score or 0) > 0 and 'waiting' or 'running'], id)
             end
 
             Lib.append_pair(moves, Lib.text(moment), id)
@@ -173,7 +197,15 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen)
         call('ZADD', p.f, 'XX', unpack(moves))
     end
 
-    return first, earlier
+    if waits then
+        Waits.apply(p, waits)
+    end
+
+    if limit then
+        update_slots(p, limit, ids_by_state)
+    end
+
+    return first, earlier, waits and waits.has_begun
 end
 
 
@@ -187,29 +219,8 @@ local function mentioned(g, seen)
 end
 
 
--- Moves the ends of a run of groups, each to its ms from now; marks in out.
--- A group's hold replaces Limits.HOLD, and retry.lua describes more of its
--- members.  The queue's retry policy applies if run.is_pull is set.
-function Receipt.move_run(root, run, now, out)
-    local p, h, cutoff = Receipt.open(root, run.q, run.gen, now, run.is_pull)
-
-    if not p then
-        return
-    end
-
-    local delays = h[6] and Settings.options(h[6]).retry_delays
-
-    if delays then
-        for _, lease in ipairs(run) do
-            lease.delays = delays
-        end
-    end
-
-    if p.fifo then
-        FifoReceipt.move_fifo(p, h, run, now, out)
-        return
-    end
-
+-- Receipt.move_run() for a standard queue.
+local function move_standard(p, h, run, now, out, cutoff, limit)
     local ids, singles, first, earlier = {}, {}, nil, false
     local seen = {}                         -- a second mention is over
 
@@ -251,11 +262,11 @@ function Receipt.move_run(root, run, now, out)
     end
 
     if ids[1] then
-        local moment, sooner = move_singles(p, ids, singles, cutoff, now, out,
-                                            seen)
+        local moment, sooner, has_begun = move_singles(p, ids, singles, cutoff, now,
+                                                       out, seen, limit)
 
         first = Lib.earlier(first, moment)
-        earlier = earlier or sooner
+        earlier = earlier or sooner or has_begun and h[4] + h[5] >= Limits.CAP
     end
 
     if first then
@@ -265,6 +276,38 @@ function Receipt.move_run(root, run, now, out)
     if earlier then
         Keys.wake(p)
     end
+end
+
+
+-- Moves the ends of a run of groups, each to its ms from now; marks in out.
+-- A group's hold replaces Limits.HOLD, and retry.lua describes more of its
+-- members.  The queue's retry policy applies if run.is_pull is set.
+function Receipt.move_run(root, run, now, out)
+    local p, h, cutoff = Receipt.open(root, run.q, run.gen, now, true)
+
+    if not p then
+        return
+    end
+
+    local options, failures = Settings.options(h[6]), 0
+
+    if run.is_pull and options.retry_delays then
+        for _, lease in ipairs(run) do
+            lease.delays = options.retry_delays
+        end
+    end
+
+    if p.fifo then
+        FifoReceipt.move_fifo(p, h, run, now, out)
+    else
+        move_standard(p, h, run, now, out, cutoff, options.group_limit)
+    end
+
+    for _, lease in ipairs(run) do
+        failures = failures + (lease.failures or 0)
+    end
+
+    Totals.add_failures(p, failures)
 end
 
 

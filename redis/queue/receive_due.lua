@@ -14,18 +14,25 @@ local Groups, Turns = require('groups.groups'), require('groups.turns')
 local Retry, Settings = require('queue.retry'), require('queue.settings')
 local State = require('queue.state')
 local RetryPolicy = require('retries.policy')
+local Waits = require('retries.waits')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local concat, table_insert, min = table.concat, table.insert, math.min
+local find = string.find
 
 local STEP = 50             -- expired messages or dead letters per receive
 local GONE_COST = 4096      -- bytes of work
 
 
--- In a fair queue, messages that wait in groups do not count.
+-- In a fair queue, messages that wait in groups do not count, nor do parked retries.
 function ReceiveDue.read_due_times(queue, is_fair)
     local due = { single = Lib.first_score(queue[Key.deadlines]),
                   delay = Lib.first_score(queue[Key.delays], is_fair and '(0'),
                   batch = Lib.first_score(queue[Key.batch_deadlines]) }
+
+    if is_fair and due.single and Groups.is_parked(due.single) then
+        due.has_parked = true
+        due.single = Lib.first_score(queue[Key.deadlines], Groups.UNPARKED)
+    end
 
     due.first = Lib.earlier(Lib.earlier(due.single, due.delay), due.batch)
 
@@ -64,8 +71,12 @@ local function apply_limit(queue, state, receive)
     end
 
     local deadlines, wanted = queue[Key.deadlines], receive.wanted
-    local free = Limits.CAP - state.batched
-                 - call('ZCOUNT', deadlines, '(' .. receive.now_text, '+inf')
+    local singles = call('ZCOUNT', deadlines, '(' .. receive.now_text, '+inf')
+    local free = Limits.CAP - state.batched - singles
+
+    if free < wanted then
+        free = Waits.add_exempt(queue, free, singles, receive.now)
+    end
 
     state.single = call('ZCARD', deadlines)
     receive.wanted = min(wanted, free)
@@ -93,6 +104,16 @@ local function describe_delivery(queue, receive, id, delivery, count, first_rece
     if receive.delays then
         field, deadline = RetryPolicy.apply(queue, receive.delays, id, field, count,
                                             deadline)
+    end
+
+    if receive.delays or delivery and find(delivery, '!', 1, true) then
+        receive.waits = receive.waits or Waits.change()
+        Waits.note(receive.waits, id, receive.delays and deadline > receive.deadline
+                                      and -receive.deadline, delivery)
+    end
+
+    if delivery and not queue.sub and TokenField.is_uncounted(delivery) then
+        receive.failures = (receive.failures or 0) + 1
     end
 
     local record = field .. history .. ':' .. Context.receive_mark .. receive.now_text
@@ -186,7 +207,7 @@ end
 
 -- Selects due messages without writing, and returns their ids.  It looks further
 -- if it meets expired messages or dead letters.
-function ReceiveDue.select_due(queue, receive, source)
+local function select_due(queue, receive, source)
     local selected = {}
 
     if select_page(queue, receive, source, receive.wanted, selected)
@@ -250,11 +271,11 @@ local function select_in_order(queue, state, receive, due)
     if receive.wanted > 0 and due.single and due.single <= now
         and not receive.new_only
     then
-        ReceiveDue.select_due(queue, receive, Key.deadlines)
+        select_due(queue, receive, Key.deadlines)
     end
 
     if receive.wanted > 0 and due.delay and due.delay <= now then
-        receive.undelayed = ReceiveDue.select_due(queue, receive, Key.delays)
+        receive.undelayed = select_due(queue, receive, Key.delays)
     end
 
     if receive.wanted > 0 then
@@ -264,7 +285,7 @@ end
 
 
 local function take(queue, state, receive, due)
-    if receive.group_limit and receive.wanted > 0 and not receive.only then
+    if receive.group_limit and receive.wanted > 0 then
         Turns.select(queue, state, receive, due)
     else
         select_in_order(queue, state, receive, due)
@@ -283,6 +304,15 @@ local function take(queue, state, receive, due)
     if receive.deliveries[1] then
         call('HSET', queue[Key.deliveries], unpack(receive.deliveries))
         call('ZADD', queue[Key.deadlines], unpack(receive.deadlines))
+    end
+
+    if receive.waits then
+        Waits.add(queue, receive.waits.added)
+        Waits.remove(queue, receive.waits.removed)
+    end
+
+    if receive.failures then
+        Totals.add_failures(queue, receive.failures)
     end
 
     if undelayed and undelayed[1] then
@@ -315,6 +345,7 @@ end
 local function repair(queue, receive, due)
     return receive.wanted > 0
            and not (receive.dead_letters[1] or due.single or due.batch
+                    or due.has_parked or receive.has_parked
                     or receive.cutoff or queue.is_y or Context.repaired)
            and Repair.repair_standard(queue, receive.now)
 end
@@ -340,7 +371,7 @@ end
 
 -- Updates due, and returns the state field t.
 local function next_due_time(queue, state, receive, due)
-    local are_waiting = receive.group_limit and Turns.are_waiting(queue, receive)
+    local are_waiting = receive.group_limit and Turns.are_waiting(queue, receive, due)
 
     if are_waiting and receive.words[2] then
         return Groups.WAITING
@@ -354,7 +385,7 @@ local function next_due_time(queue, state, receive, due)
     end
 
     if receive.deliveries[1] or receive.gone[1] or receive.dead_letters[1]
-        or receive.group_limit and due.delay
+        or receive.group_limit and (due.delay or receive.has_parked)
     then
         due.first = ReceiveDue.read_due_times(queue, receive.group_limit).first
 
@@ -411,7 +442,7 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     local next_due = next_due_time(queue, state, receive, due)
 
     if receive.turn then
-        call('HSET', queue.hot, 'tn', Lib.text(receive.turn), 'tr', receive.odd)
+        call('HSET', queue.hot, 'tn', Lib.text(receive.turn))
     end
 
     if receive.words[2] then

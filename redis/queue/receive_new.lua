@@ -9,10 +9,12 @@ local Receipt, Retry = require('queue.receipt'), require('queue.retry')
 local Packed, Reply = require('backlog.packed'), require('queue.reply')
 local State = require('queue.state')
 local RetryPolicy = require('retries.policy')
+local Waits = require('retries.waits')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, concat, floor, max = redis.pcall, table.concat, math.floor, math.max
 local min = math.min
 local text_of_now, text_of_deadline = Lib.cached_text(), Lib.cached_text()
+local text_of_start = Lib.cached_text()
 
 
 -- Appends an entry's body, attributes and origin to a reply.  Returns the
@@ -111,11 +113,13 @@ local function first_delivery(token, now_text)
 end
 
 
--- Returns the record and the deadline of a first delivery under a retry policy.
+-- Returns the record and the deadline of a first delivery under a retry policy, and
+-- its score in the index of waits, if it has one.
 local function delivery_with_policy(queue, delays, id, token, now_text, ends)
     local field, deadline = RetryPolicy.apply(queue, delays, id, token, 1, ends)
 
-    return first_delivery(field, now_text), Lib.text(deadline)
+    return first_delivery(field, now_text), Lib.text(deadline),
+           deadline > ends and text_of_start(-ends)
 end
 
 
@@ -152,7 +156,7 @@ end
 -- token, count, and ids: consecutive entries, separated by spaces.  delays is the
 -- retry policy, if it applies.  Returns a time that no deadline precedes.
 function ReceiveNew.lease(queue, state, leases, now_text, deadline, delays)
-    local tokens, batches, deliveries, deadlines
+    local tokens, batches, deliveries, deadlines, waits
     local earliest = delays and deadline - RetryPolicy.EARLY or deadline
     local first, deadline_text = leases[1], text_of_deadline(earliest)
 
@@ -191,11 +195,16 @@ function ReceiveNew.lease(queue, state, leases, now_text, deadline, delays)
             state.single = state.single + lease.count
 
             for _, id in ipairs((Receipt.ids_of(lease.ids))) do
-                local due_text = deadline_text
+                local due_text, score = deadline_text, nil
 
                 if delays then
-                    delivery, due_text = delivery_with_policy(
+                    delivery, due_text, score = delivery_with_policy(
                         queue, delays, id, lease.token, now_text, deadline)
+                end
+
+                if score then
+                    waits = waits or {}
+                    append_pair(waits, score, id)
                 end
 
                 append_pair(deliveries, id, delivery)
@@ -210,6 +219,10 @@ function ReceiveNew.lease(queue, state, leases, now_text, deadline, delays)
         end
 
         write_singles(queue, deliveries, deadlines)
+    end
+
+    if waits then
+        Waits.add(queue, waits)
     end
 
     if batches and batches[1] then
@@ -442,8 +455,11 @@ function ReceiveNew.receive_alone(queue, fields, count, token, visibility, wait,
     now_text = Context.receive_mark .. now_text
 
     if delays then
-        write_single(queue, id, delivery_with_policy(queue, delays, id, token,
-                                                     now_text, deadline))
+        local record, due_text, score = delivery_with_policy(queue, delays, id, token,
+                                                             now_text, deadline)
+
+        write_single(queue, id, record, due_text)
+        Waits.add(queue, { score, id })
         RetryPolicy.watch(queue, deadline)
     else
         write_single(queue, id, first_delivery(token, now_text),

@@ -7,6 +7,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Count = require('lib.report'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Limits, Records = require('queue.limits'), require('queue.records')
+local Groups = require('groups.groups')
 local call, match = redis.call, string.match
 local table_remove, max, min = table.remove, math.max, math.min
 
@@ -92,10 +93,10 @@ local function move_all(v, p, list, to_of, now, stay)
 end
 
 
--- Messages of an index, f or y, whose moment came.  Returns whether there may be
--- more.
-local function redrive_due(v, p, index, from, to_of, now)
-    local text, full = Lib.text(now), true
+-- Messages of an index, f or y, with scores from one to another.  Returns whether there
+-- may be more.
+local function redrive_due(v, p, index, from, text, to_of, now)
+    local full = true
 
     local function stay(id)
         call('ZADD', p.f, 'XX', Lib.text(now - STAYS), id)
@@ -160,11 +161,13 @@ end
 
 local function redrive_standard(v, p, dest, to_of, now)
     local more = Count.catch_up(p, now, v.limit)
-    local from = dest and '-inf' or OTHERS
+    local from, text = dest and '-inf' or OTHERS, Lib.text(now)
+    local parked = Groups.parked_score(Groups.NONE)
 
     -- what is delayed or waits in a group is no dead letter
-    return redrive_due(v, p, p.f, from, to_of, now)
-           or (dest and redrive_due(v, p, p.y, from, to_of, now))
+    return (not dest and redrive_due(v, p, p.f, parked, parked, to_of, now))
+           or redrive_due(v, p, p.f, from, text, to_of, now)
+           or (dest and redrive_due(v, p, p.y, from, text, to_of, now))
            or redrive_new(v, p, dest, to_of, now)
            or more
 end

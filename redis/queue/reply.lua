@@ -41,7 +41,7 @@ end
 -- An empty reply looks like that of an empty queue, so the log gives the cause.
 function Reply.report_full(queue, limit)
     Report.notice(queue, 'is at its in-flight limit and delivers no messages',
-                  limit .. ' are running or wait for a retry')
+                  limit .. ' are running')
 end
 
 

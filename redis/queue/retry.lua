@@ -8,13 +8,16 @@
 --     reason           its packed reason, if there is memory for it
 --     is_fatal         the worker dead-letters the message
 --     is_unattempted   the delivery ends without using a receive
---     on_final         if the wait starts now and would end after the expiry, the
---                      message is dead-lettered now, and on_final(id) is called
+--     on_final         if a last attempt has failed, or a wait starts now and would
+--                      end after the expiry, the message is dead-lettered now, and
+--                      on_final(id) is called
+--     failures         set here: how many failed attempts it has recorded
 
 local Retry = ...
 local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
 local Key, Reason = require('queue.key'), require('queue.reason')
 local RetryPolicy, TokenField = require('retries.policy'), require('queue.token_field')
+local Dead = require('queue.dead')
 local call, min = redis.call, math.min
 
 
@@ -67,8 +70,9 @@ local function plan_retry(queue, lease, id, field, count, ends, now)
         return due
     end
 
-    if queue.mrc > 0 and (lease.delays or lease.on_final)
-        and Retry.expires_by(queue, id, due)
+    if is_last and lease.has_failed and Dead.dead_letter_queue(queue)
+        or queue.mrc > 0 and (lease.delays or lease.on_final)
+           and Retry.expires_by(queue, id, due)
     then
         field.is_final = not is_last
 
@@ -92,6 +96,7 @@ end
 -- message's deadline.
 function Retry.apply(queue, lease, id, delivery, ends, now)
     local field, deadline = TokenField.parse(delivery.token), ends
+    local was_counted = TokenField.has_own_failure(field)
 
     field.is_final, field.start = false, nil
 
@@ -110,6 +115,10 @@ function Retry.apply(queue, lease, id, delivery, ends, now)
         end
 
         deadline = plan_retry(queue, lease, id, field, delivery.count, ends, now)
+    end
+
+    if not was_counted and TokenField.has_own_failure(field) then
+        lease.failures = (lease.failures or 0) + 1
     end
 
     delivery.token = TokenField.format(field)

@@ -10,6 +10,7 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local Hooks, Key = require('queue.hooks'), require('queue.key')
 local Keys, Retry = require('queue.keys'), require('queue.retry')
 local Scan, TokenField = require('queue.scan'), require('queue.token_field')
+local Waits = require('retries.waits')
 local call, match, concat = redis.call, string.match, table.concat
 
 local PASS_IDLE = 60000     -- ms without a step after which a pass is abandoned
@@ -25,6 +26,7 @@ function RunNow.make_due(queue, index, ids, now)
     end
 
     call('ZADD', queue[index], 'XX', unpack(scores))
+    Waits.remove(queue, ids)
     Keys.ends(queue, call('HGET', queue.hot, 't'), now)
     Keys.wake(queue)
 end

@@ -18,7 +18,7 @@ local max, min = math.max, math.min
 
 local PAGE = 50                     -- index members read at once
 local MAX_READS = 400               -- per call
-local MAX_NUMBER = 2 ^ 48
+local MAX_NUMBER = 2 ^ 50
 local CURSOR = '^(%w+) (%d+) (%a) (%d) (%-?%d+) (%d+)%-(%d+) (.*)$'
 
 

@@ -11,10 +11,11 @@ local HASH, SORTED_SET = Size.HASH, Size.SORTED_SET
 local WORK_PER_COST = 500           -- see Context.spend()
 
 local STANDARD_KEYS = { m = STREAM, z = STREAM, e = HASH, d = HASH,
-                        y = SORTED_SET, b = SORTED_SET, f = SORTED_SET }
+                        y = SORTED_SET, b = SORTED_SET, f = SORTED_SET,
+                        rw = SORTED_SET }
 local FIFO_KEYS = { u = MESSAGE_HASH, g = HASH, e = HASH, d = HASH,
                     o = SORTED_SET, k = SORTED_SET, x = SORTED_SET,
-                    y = SORTED_SET, b = SORTED_SET, f = SORTED_SET }
+                    y = SORTED_SET, b = SORTED_SET, f = SORTED_SET, rw = SORTED_SET }
 local SEEK_KEYS = { gp = STREAM }
 local EXIT_KEYS = { sx = HASH, sy = SORTED_SET }
 local WINDOW_KEYS = { { i = HASH }, { c = HASH } }

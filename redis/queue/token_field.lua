@@ -26,7 +26,7 @@ local Lib = require('lib.lib')
 local byte, find, match, sub = string.byte, string.find, string.match, string.sub
 local text_of_start = Lib.cached_text()
 
-local MARK = 33                     -- "!"
+local MARK, NOBODY = byte('!'), byte('-')
 local SEPARATOR = '\\t'
 local EARLIER = 'visibility_timeout\1 after '
 
@@ -66,6 +66,33 @@ function TokenField.format(field)
     end
 
     return rest == '' and field.token or field.token .. '!' .. rest
+end
+
+
+-- Returns the start and the due time of the wait in a field or a standard queue's
+-- record, if it has one.
+function TokenField.wait_of(text)
+    local _, last = find(text, SEPARATOR, 1, true)
+    local start, length = match(last and text or '', '^(%d+)%+(%d+)', (last or 0) + 1)
+
+    if start then
+        return start + 0, start + length
+    end
+end
+
+
+-- Whether a parsed field has the failure of its own delivery.
+function TokenField.has_own_failure(field)
+    return field.failure ~= nil and not field.is_earlier
+end
+
+
+-- Whether the delivery of a field or record, once it is over, is a failed attempt
+-- that was not counted when its reason was stored.
+function TokenField.is_uncounted(text)
+    return byte(text) ~= NOBODY
+           and not (find(text, '!', 1, true) and TokenField.has_own_failure(
+                        TokenField.parse(match(text, '^[^:]*'))))
 end
 
 

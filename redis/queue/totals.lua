@@ -44,6 +44,18 @@ function Totals.lose(p, way, n)
 end
 
 
+-- The state field of the failed attempts.  It has the generation, because an older
+-- node's purge does not reset it.
+function Totals.failures_field(queue) return 'fa' .. queue.gen end
+
+
+function Totals.add_failures(queue, count)
+    if count > 0 and not queue.sub then
+        try('HINCRBY', queue.hot, Totals.failures_field(queue), Lib.text(count))
+    end
+end
+
+
 -- How many entries a stream has, how many it had ever, and when the first one
 -- was sent.
 local function stream(key)
@@ -71,16 +83,17 @@ local function stream(key)
 end
 
 
--- Returns the counts sent, acknowledged, expired, dead_lettered and dropped; how
--- many messages the queue holds; and the time from which the age of a standard
--- queue's oldest message counts, or nothing.
+-- Returns the counts sent, acknowledged, expired, dead_lettered, dropped and
+-- failed_attempts; how many messages the queue holds; and the time from which the
+-- age of a standard queue's oldest message counts, or nothing.
 function Totals.totals(p)
-    local expired, dead_lettered, dropped, redriven, added, held, scheduled
+    local expired, dead_lettered, dropped, redriven, added, held, scheduled, failed
         = unpack(call('HMGET', p.hot, 'ex', 'dl', 'dropped', 'rd', 'in', 'n',
-                      'sc'))
+                      'sc', Totals.failures_field(p)))
     local totals = { expired = tonumber(expired or 0),
                      dead_lettered = tonumber(dead_lettered or 0),
-                     dropped = tonumber(dropped or 0) }
+                     dropped = tonumber(dropped or 0),
+                     failed_attempts = tonumber(failed) or 0 }
     local oldest
 
     if p.fifo then

@@ -6,6 +6,7 @@ local Lib = require('lib.lib')
 local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Receipt = require('queue.receipt')
 local TokenField = require('queue.token_field')
+local Waits = require('retries.waits')
 local call, match = redis.call, string.match
 
 
@@ -28,7 +29,7 @@ function Undo.undo(root, q, gen, token, ids, now)
     end
 
     local states, text = call('HMGET', p.d, unpack(ids)), Lib.text(now)
-    local back, moments, seen = {}, {}, {}
+    local back, moments, seen, undone = {}, {}, {}, {}
 
     for i, id in ipairs(ids) do
         local by, count, first, last = match(states[i] or '',
@@ -41,6 +42,7 @@ function Undo.undo(root, q, gen, token, ids, now)
                             .. ':' .. count .. ':'
                             .. (count > 0 and first or 0) .. ':' .. last)
             Lib.append_pair(moments, text, id)
+            undone[#undone + 1] = id
         end
     end
 
@@ -48,6 +50,7 @@ function Undo.undo(root, q, gen, token, ids, now)
         call('ZCARD', p.f)                  -- a key of a wrong type fails here
         call('HSET', p.d, unpack(back))
         call('ZADD', p.f, unpack(moments))
+        Waits.remove(p, undone)
 
         Keys.ends(p, h[3], now)
         Keys.wake(p)
