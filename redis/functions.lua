@@ -61,13 +61,13 @@ local records = {
               paused:int fair_groups:int group_limit:int warning]],
     COUNTS = [[disk_bytes:uint more:flag visible:int in_flight:int delayed:int
                oldest:int sources:int sent:uint acknowledged:uint expired:uint
-               dead_lettered:uint bytes:uint]],
+               dead_lettered:uint bytes:uint retrying:int failed_attempts:uint]],
     STATUS = [[name visible:uint in_flight:uint delayed:uint oldest:int
                sent:uint acknowledged:uint expired:uint dead_lettered:uint
-               dropped:uint sources:uint id url paused:a|p updated:uint
-               owned:flag failing:is_failing last_success:uint failed_at:uint
-               class status:uint message last_expired:uint bytes:uint
-               disk_bytes:uint]],
+               dropped:uint retrying:uint failed_attempts:uint sources:uint id
+               url paused:a|p updated:uint owned:flag failing:is_failing
+               last_success:uint failed_at:uint class status:uint message
+               last_expired:uint bytes:uint disk_bytes:uint]],
     RECEIVE = 'ref max:uint visibility:int wait:int token:uint',
     SEND = 'ref longest:uint #options{ name value }',
     METADATA = '#attributes{ key value } #tags{ key value }',
@@ -505,8 +505,9 @@ return {
                 dropped:uint empty:flag bytes:int measuring:flag #largest{ kind
                 name bytes:uint } queues{ name kind visible:int
                 in_flight:int delayed:int oldest:int sent:uint acknowledged:uint
-                expired:uint dead_lettered:uint dropped:uint
-                push_failing:int paused:int }]], fallback = true },
+                expired:uint dead_lettered:uint dropped:uint retrying:int
+                failed_attempts:uint push_failing:int paused:int }]],
+      fallback = true },
     { name = 'metrics_forget', module = 'maintenance.metrics',
       flags = ALLOW_OOM },
     { name = 'known_note', module = 'maintenance.metrics', flags = ALLOW_OOM,

@@ -20,13 +20,14 @@ local EMPTY = 900000            -- ms that a project has nothing until it is
                                 -- forgotten
 
 
--- Appends the 9 counts of a queue, and returns out.
+-- Appends the 11 counts of a queue, and returns out.
 function Metrics.append_counts(out, p, now)
     local counts = Estimate.counts(p, now)
 
     return Lib.append(out, counts.visible, counts.in_flight, counts.delayed,
                       counts.oldest_age, counts.sent, counts.acknowledged,
-                      counts.expired, counts.dead_lettered, counts.dropped)
+                      counts.expired, counts.dead_lettered, counts.dropped,
+                      counts.retrying, counts.failed_attempts)
 end
 
 

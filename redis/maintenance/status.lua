@@ -2,9 +2,10 @@
 -- The counts cost as much as a metrics scrape, and are as exact.
 --
 -- A status row: name, visible, inFlight, delayed, oldest age (seconds, -1 if
--- empty), sent, acknowledged, expired, deadLettered, dropped, the number of
--- dead-letter sources, the elements of Subscription.append_push_status(), when
--- a message last expired (seconds, 0: never), and the approximate bytes.
+-- empty), sent, acknowledged, expired, deadLettered, dropped, retrying,
+-- failedAttempts, the number of dead-letter sources, the elements of
+-- Subscription.append_push_status(), when a message last expired (seconds,
+-- 0: never), and the approximate bytes.
 
 local Status = ...
 local Context, Report = require('lib.context'), require('lib.report')
@@ -16,7 +17,7 @@ local Folders = require('backlog.folders')
 local call, min = redis.call, math.min
 
 local MAX_ROWS = 100
-local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
+local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
                      '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0, 0, 0 }
 
 

@@ -120,7 +120,8 @@ end
 -- oldest is in seconds, or -1 without messages.  sources counts the queues that
 -- have it as their dead-letter queue.  Totals count from its creation or purge.
 -- bytes is its approximate memory: see lib/size.lua, also for the cost.
--- disk_bytes is the size of the folders that it holds.
+-- disk_bytes is the size of the folders that it holds.  retrying is the part of
+-- in_flight that waits for a retry.
 -- The call first expires, unbatches and dead-letters about 1,000 messages each;
 -- more is 1 if some may be left.  Errors: NOQUEUE.
 -- Cost: O(log in flight + log delayed), and O(log) for each of those messages.
@@ -138,5 +139,6 @@ Count.queue_count = Queue.with_settings(function(root, _, p, s)
                       counts.delayed, counts.oldest_age,
                       tonumber(call('HGET', Keys.sources(root), p.q) or 0),
                       counts.sent, counts.acknowledged, counts.expired,
-                      counts.dead_lettered, QueueSize.queue_bytes(p))
+                      counts.dead_lettered, QueueSize.queue_bytes(p),
+                      counts.retrying, counts.failed_attempts)
 end)

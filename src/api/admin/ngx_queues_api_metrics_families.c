@@ -187,6 +187,9 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_QUEUE_MESSAGES] =
         { ngx_string("queues_queue_messages"), ngx_string("gauge"),
           ngx_string("Messages in the queue, by state.") },
+    [NGX_QUEUES_API_QUEUE_RETRYING] =
+        { ngx_string("queues_queue_retrying_messages"), ngx_string("gauge"),
+          ngx_string("Messages in flight that wait for a retry.") },
     [NGX_QUEUES_API_QUEUE_OLDEST] =
         { ngx_string("queues_queue_oldest_message_age_seconds"),
           ngx_string("gauge"),
@@ -206,6 +209,11 @@ const ngx_queues_api_family_t
           ngx_string("counter"),
           ngx_string("Messages that expired since the queue was created or "
                      "purged.") },
+    [NGX_QUEUES_API_QUEUE_FAILED_ATTEMPTS] =
+        { ngx_string("queues_queue_failed_attempts_total"),
+          ngx_string("counter"),
+          ngx_string("Delivery attempts that failed since the queue was "
+                     "created or purged.") },
     [NGX_QUEUES_API_QUEUE_PUSH_FAILING] =
         { ngx_string("queues_queue_push_failing"), ngx_string("gauge"),
           ngx_string("1 if the queue's last push delivery failed, or no node "

@@ -84,8 +84,14 @@ ngx_queues_api_metrics_queue(ngx_queues_api_samples_t *samples,
                               labels, 3, queue->push_failing);
     }
 
-    if (queue->paused >= 0) {
-        ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_PAUSED], NULL,
-                              labels, 3, queue->paused);
+    if (queue->paused < 0) {            /* a Pub/Sub subscription */
+        return;
     }
+
+    ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_PAUSED], NULL, labels,
+                          3, queue->paused);
+    ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_RETRYING], NULL, labels,
+                          3, queue->counts.retrying);
+    ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_FAILED_ATTEMPTS], NULL,
+                          labels, 3, queue->totals.failed_attempts);
 }

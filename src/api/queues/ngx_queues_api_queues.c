@@ -478,6 +478,7 @@ ngx_queues_api_counts_write(ngx_queues_json_t *out,
     ngx_queues_json_object(out, "counts");
     ngx_queues_json_int(out, "visible", counts->visible);
     ngx_queues_json_int(out, "inFlight", counts->in_flight);
+    ngx_queues_json_int(out, "retrying", counts->retrying);
     ngx_queues_json_int(out, "delayed", counts->delayed);
     ngx_queues_json_int(out, "deadLetterSource", counts->sources);
     ngx_queues_json_int(out, "oldestMessageAgeSeconds",
@@ -491,5 +492,6 @@ ngx_queues_api_counts_write(ngx_queues_json_t *out,
     ngx_queues_json_uint(out, "acknowledged", totals->acknowledged);
     ngx_queues_json_uint(out, "expired", totals->expired);
     ngx_queues_json_uint(out, "deadLettered", totals->dead_lettered);
+    ngx_queues_json_uint(out, "failedAttempts", totals->failed_attempts);
     ngx_queues_json_end_object(out);
 }

@@ -149,6 +149,9 @@ static const ngx_queues_column_t  ngx_queues_store_scrape_queue[] = {
     ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.dead_lettered,
                       UINT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.dropped, UINT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, counts.retrying, INT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, totals.failed_attempts,
+                      UINT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, push_failing, INT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, paused, INT),
     ngx_queues_null_column

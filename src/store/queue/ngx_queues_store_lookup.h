@@ -19,13 +19,14 @@ typedef enum {
     NGX_QUEUES_STORE_LOOKUP_NO_SOURCE = 's',
     NGX_QUEUES_STORE_LOOKUP_VISIBLE = 'v',
     NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT = 'f',
+    NGX_QUEUES_STORE_LOOKUP_RETRYING = 'w',     /* only as a peek's state */
     NGX_QUEUES_STORE_LOOKUP_DELAYED = 'd'
 } ngx_queues_store_lookup_outcome_e;
 
 
 typedef struct {
     ngx_str_t                     ref;
-    ngx_str_t                     state;        /* one letter: v, f or d */
+    ngx_str_t                     state;        /* one letter: v, f, w or d */
     uint64_t                      limit;        /* up to 100 */
     ngx_str_t                     cursor;       /* empty at first */
 } ngx_queues_store_peek_t;

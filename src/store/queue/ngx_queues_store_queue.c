@@ -312,6 +312,8 @@ const ngx_queues_column_t  ngx_queues_store_counted_columns[] = {
     ngx_queues_column_struct(ngx_queues_store_counted_t, totals,
                              ngx_queues_store_totals_columns),
     ngx_queues_column(ngx_queues_store_counted_t, counts.bytes, UINT),
+    ngx_queues_column(ngx_queues_store_counted_t, counts.retrying, INT),
+    ngx_queues_column(ngx_queues_store_counted_t, totals.failed_attempts, UINT),
     ngx_queues_null_column
 };
 

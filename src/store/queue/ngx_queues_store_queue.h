@@ -32,6 +32,7 @@ typedef struct {
 typedef struct {
     int64_t                   visible;
     int64_t                   in_flight;
+    int64_t                   retrying;  /* a part of in_flight */
     int64_t                   delayed;
     int64_t                   oldest;    /* seconds, -1: no message */
     int64_t                   sources;   /* queues that it is dead-letter of */
@@ -50,6 +51,7 @@ typedef struct {
     uint64_t                  expired;
     uint64_t                  dead_lettered;
     uint64_t                  dropped;   /* Pub/Sub */
+    uint64_t                  failed_attempts;   /* of queues */
 } ngx_queues_store_totals_t;
 
 

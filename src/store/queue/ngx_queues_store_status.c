@@ -29,6 +29,8 @@ const ngx_queues_column_t  ngx_queues_store_status_columns[] = {
     ngx_queues_column(ngx_queues_store_status_t, totals.expired, UINT),
     ngx_queues_column(ngx_queues_store_status_t, totals.dead_lettered, UINT),
     ngx_queues_column(ngx_queues_store_status_t, totals.dropped, UINT),
+    ngx_queues_column(ngx_queues_store_status_t, counts.retrying, COUNT),
+    ngx_queues_column(ngx_queues_store_status_t, totals.failed_attempts, UINT),
     ngx_queues_column(ngx_queues_store_status_t, counts.sources, COUNT),
     ngx_queues_column(ngx_queues_store_status_t, push.id, TEXT),
     ngx_queues_column(ngx_queues_store_status_t, push.target.url, TEXT),
