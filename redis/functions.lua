@@ -133,7 +133,8 @@ return {
     { name = 'queue_history', module = 'queue.history', flags = NO_WRITES,
       args = 'ref step:uint>=60',
       reply = [[points{ at:int sent:uint acknowledged:uint dead_lettered:uint
-                visible:uint in_flight:uint delayed:uint }]] },
+                visible:uint in_flight:uint delayed:uint retrying:uint
+                failed_attempts:uint }]] },
     { name = 'send', module = 'queue.send_plain', flags = WRITES,
       coalesced = BY_RESOURCE, args = 'ref longest:uint messages{ body }',
       reply = 'PACKED' },

@@ -10,14 +10,26 @@
 --
 -- A point is a byte with its step number modulo 256, then its six counts as
 -- varints.  Step n ends n minutes or hours after 1970.
+--
+-- Version 0.4.0 erases a history whose sample has more numbers, so the failures
+-- have their own fields.  These exist only if the queue has had any.
+--
+-- f   The last sample of the failures: see FAILURE_STATE.  It is older than s
+--     if 0.4.0 has sampled since.
+-- fm  The minutes up to f's
+-- fh  The hours before f's
+--
+-- Their points have the counts retrying and failed_attempts.  A step without
+-- either has no point.
 
 local History = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Estimate, Keys = require('queue.estimate'), require('queue.keys')
 local Totals, Records = require('queue.totals'), require('queue.records')
+local Waits = require('retries.waits')
 local call, try = redis.call, redis.pcall
 local byte, char, find, sub = string.byte, string.char, string.find, string.sub
-local ceil, floor, max = math.ceil, math.floor, math.max
+local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
 
 History.MINUTE = 60000              -- ms
 
@@ -25,17 +37,23 @@ local MINUTES, HOURS = 180, 168     -- steps that are kept
 local TTL = Lib.text((HOURS + 2) * 3600000)
 local RECENT = 10                   -- minutes between moves from r to m
 local MAX_BYTES = 3060              -- of m and of h: with its header, 3 KiB
+local MAX_FAILURE_BYTES = 1012      -- of fm and of fh: 1 KiB
+local SHARED_BYTES = 512            -- that a long fm or fh takes from m or h
+local MAX_FAILURE_POINT = 17        -- bytes
 local QUIET = 60                    -- minutes without a change
 local MAX_CARRY = 5                 -- minutes that one point's counts may cover
 local MOVE_COST = 32768             -- for Context.spend()
 
 local POINT = '^.' .. string.rep('[\128-\255]*[^\128-\255]', 6)
+local FAILURE_POINT = '^.' .. string.rep('[\128-\255]*[^\128-\255]', 2)
 
 -- The field s has these as varints.  changed is the minute of the last change.
 -- has_hour is 1 if the hour_ counts make a point.
 local STATE = { 'minute', 'changed', 'generation', 'sent', 'acknowledged',
                 'dead_lettered', 'visible', 'in_flight', 'delayed', 'has_hour',
                 'hour_sent', 'hour_acknowledged', 'hour_dead_lettered' }
+local FAILURE_STATE = { 'minute', 'generation', 'failed_attempts', 'retrying',
+                        'hour_failed_attempts' }
 
 
 local function encode(numbers)
@@ -79,28 +97,28 @@ end
 
 
 -- Returns nothing if the field is missing or damaged.
-local function decode_state(text)
-    local numbers = text and #text <= 8 * #STATE and decode(text, 1, -1)
+local function decode_state(text, names)
+    local numbers = text and #text <= 8 * #names and decode(text, 1, -1)
 
-    if not numbers or #numbers ~= #STATE then
+    if not numbers or #numbers ~= #names then
         return
     end
 
     local state = {}
 
-    for index = 1, #STATE do
-        state[STATE[index]] = numbers[index]
+    for index = 1, #names do
+        state[names[index]] = numbers[index]
     end
 
     return state
 end
 
 
-local function encode_state(state)
-    local numbers = Lib.new_list(#STATE)
+local function encode_state(state, names)
+    local numbers = Lib.new_list(#names)
 
-    for index = 1, #STATE do
-        numbers[index] = state[STATE[index]]
+    for index = 1, #names do
+        numbers[index] = state[names[index]]
     end
 
     return encode(numbers)
@@ -126,10 +144,22 @@ local function hour_point(state)
 end
 
 
+local function failure_point(step, retrying, failed_attempts)
+    return retrying + failed_attempts > 0
+           and char(step % 256) .. encode({ retrying, failed_attempts }) or ''
+end
+
+
+local function hour_failure_point(failures)
+    return failure_point(hour_of(failures.minute), failures.retrying,
+                         failures.hour_failed_attempts)
+end
+
+
 -- Returns the step of the point at a position, and the point's last position.
 -- No point is after the step latest.  Returns nothing after the last point.
-local function point_at(points, position, latest)
-    local _, last = find(points, POINT, position)
+local function point_at(pattern, points, position, latest)
+    local _, last = find(points, pattern, position)
 
     if last then
         return latest - (latest - byte(points, position)) % 256, last
@@ -138,24 +168,33 @@ end
 
 
 -- Keeps the points from the step first to the step last, and of those the
--- newest that fit.
-local function trim(points, latest, first, last)
+-- newest that fit in max_bytes.
+local function trim(pattern, points, latest, first, last, max_bytes)
     local from = 1
-    local step, ends = point_at(points, from, latest)
+    local step, ends = point_at(pattern, points, from, latest)
 
-    while step and (step < first or #points - from >= MAX_BYTES) do
+    while step and (step < first or #points - from >= max_bytes) do
         from = ends + 1
-        step, ends = point_at(points, from, latest)
+        step, ends = point_at(pattern, points, from, latest)
     end
 
     local to = step and last >= latest and #points or from - 1
 
     while step and step <= last and to < #points do
         to = ends
-        step, ends = point_at(points, to + 1, latest)
+        step, ends = point_at(pattern, points, to + 1, latest)
     end
 
     return sub(points, from, to)
+end
+
+
+-- Returns the field m or h, and how long it may become.
+local function read_points(key, field)
+    local points, failures = unpack(call('HMGET', key, field, 'f' .. field))
+    local is_shared = failures and #failures > MAX_FAILURE_BYTES - SHARED_BYTES
+
+    return points or '', is_shared and MAX_BYTES - SHARED_BYTES or MAX_BYTES
 end
 
 
@@ -163,16 +202,75 @@ end
 -- If the clock went back, it drops those that are now in the future.
 local function move_points(key, previous, recent, minute)
     local hour, previous_hour = hour_of(minute), hour_of(previous.minute)
+    local points, max_bytes = read_points(key, 'm')
 
     Context.spend(MOVE_COST)
-    call('HSET', key, 'm', trim((call('HGET', key, 'm') or '') .. recent,
-                                previous.minute, minute - MINUTES + 1,
-                                minute - 1))
+    call('HSET', key, 'm', trim(POINT, points .. recent, previous.minute,
+                                minute - MINUTES + 1, minute - 1, max_bytes))
 
     if hour ~= previous_hour then
-        call('HSET', key, 'h',
-             trim((call('HGET', key, 'h') or '') .. hour_point(previous),
-                  previous_hour, hour - HOURS, hour - 1))
+        points, max_bytes = read_points(key, 'h')
+        call('HSET', key, 'h', trim(POINT, points .. hour_point(previous),
+                                    previous_hour, hour - HOURS, hour - 1,
+                                    max_bytes))
+    end
+end
+
+
+local function replace_field(key, field, old, new)
+    if new ~= old then
+        call(unpack(new == '' and { 'HDEL', key, field }
+                    or { 'HSET', key, field, new }))
+    end
+end
+
+
+-- Stores a sample's failures, and drops old points and those in the future.
+-- previous is the field f, if there is one.
+local function store_failures(key, previous, state)
+    if not previous then
+        if state.failed_attempts + state.retrying == 0 then
+            return
+        end
+
+        call('HDEL', key, 'fm', 'fh')   -- their steps are unknown without f
+    end
+
+    local minute, hour = state.minute, hour_of(state.minute)
+    local previous_minute = previous and previous.minute or minute
+    local latest = failure_point(minute, state.retrying,
+                                 state.minute_failed_attempts)
+    local points = call('HGET', key, 'fm') or ''
+
+    replace_field(key, 'fm', points,
+                  trim(FAILURE_POINT, points, previous_minute,
+                       minute - MINUTES + 1, minute - 1,
+                       MAX_FAILURE_BYTES - #latest) .. latest)
+
+    if hour ~= hour_of(previous_minute) then
+        points = call('HGET', key, 'fh') or ''
+        replace_field(key, 'fh', points,
+                      trim(FAILURE_POINT, points .. hour_failure_point(previous),
+                           hour_of(previous_minute), hour - HOURS, hour - 1,
+                           MAX_FAILURE_BYTES))
+    end
+
+    call('HSET', key, 'f', encode_state(state, FAILURE_STATE))
+end
+
+
+-- Adds the field f to the sample s.  If 0.4.0 took that sample, the attempts
+-- that have failed since f count in the next point.
+local function add_failures(state, failures)
+    state.failed_attempts, state.retrying, state.hour_failed_attempts = 0, 0, 0
+
+    if failures and failures.generation == state.generation then
+        state.failed_attempts = failures.failed_attempts
+        state.retrying = failures.retrying
+    end
+
+    if failures and hour_of(failures.minute) == hour_of(state.minute) then
+        state.hour_failed_attempts = failures.hour_failed_attempts
     end
 end
 
@@ -182,24 +280,26 @@ local function is_quiet(state)
 end
 
 
--- Returns how much the three totals have grown.  A purge restarts them, and a
+-- Returns how much the four totals have grown.  A purge restarts them, and a
 -- lost state hash can lower them.
 local function growth(previous, state)
     if previous.generation ~= state.generation then
-        return state.sent, state.acknowledged, state.dead_lettered
+        return state.sent, state.acknowledged, state.dead_lettered,
+               state.failed_attempts
     end
 
     return max(0, state.sent - previous.sent),
            max(0, state.acknowledged - previous.acknowledged),
-           max(0, state.dead_lettered - previous.dead_lettered)
+           max(0, state.dead_lettered - previous.dead_lettered),
+           max(0, state.failed_attempts - previous.failed_attempts)
 end
 
 
 -- Completes a sample from the previous one.  Returns the minute's point, or ''
 -- if the traffic since then is spread over too many steps.
 local function advance(previous, state)
-    local sent, acknowledged, dead_lettered = growth(previous, state)
-    local has_traffic = sent + acknowledged + dead_lettered > 0
+    local sent, acknowledged, dead_lettered, failed = growth(previous, state)
+    local has_traffic = sent + acknowledged + dead_lettered + failed > 0
     local minutes = state.minute - previous.minute
     local hours = hour_of(state.minute) - hour_of(previous.minute)
 
@@ -210,6 +310,7 @@ local function advance(previous, state)
     if not has_traffic and state.visible == previous.visible
         and state.in_flight == previous.in_flight
         and state.delayed == previous.delayed
+        and state.retrying == previous.retrying
     then
         state.changed = previous.changed
     end
@@ -225,19 +326,25 @@ local function advance(previous, state)
         state.hour_acknowledged = kept * previous.hour_acknowledged + acknowledged
         state.hour_dead_lettered = kept * previous.hour_dead_lettered
                                    + dead_lettered
+        state.hour_failed_attempts = kept * previous.hour_failed_attempts + failed
     end
+
+    state.minute_failed_attempts = failed
 
     return (is_recent or minutes <= MAX_CARRY)
            and point(state.minute, sent, acknowledged, dead_lettered, state) or ''
 end
 
 
-local function new_state(queue, minute, totals, visible, in_flight, delayed)
+local function new_state(queue, minute, totals, visible, in_flight, delayed,
+    retrying)
     return { minute = minute, changed = minute, generation = queue.number,
              sent = totals.sent, acknowledged = totals.acknowledged,
              dead_lettered = totals.dead_lettered, visible = visible,
              in_flight = in_flight, delayed = delayed, has_hour = 0,
-             hour_sent = 0, hour_acknowledged = 0, hour_dead_lettered = 0 }
+             hour_sent = 0, hour_acknowledged = 0, hour_dead_lettered = 0,
+             retrying = retrying, failed_attempts = totals.failed_attempts,
+             minute_failed_attempts = 0, hour_failed_attempts = 0 }
 end
 
 
@@ -246,8 +353,9 @@ local function state_at_creation(queue, since, minute)
     local created = (tonumber(call('HGET', queue.settings, 'ct')) or 0) * 1000
 
     return created >= since
-           and new_state(queue, math.min(floor(created / History.MINUTE), minute),
-                         { sent = 0, acknowledged = 0, dead_lettered = 0 }, 0, 0, 0)
+           and new_state(queue, min(floor(created / History.MINUTE), minute),
+                         { sent = 0, acknowledged = 0, dead_lettered = 0,
+                           failed_attempts = 0 }, 0, 0, 0, 0)
 end
 
 
@@ -256,7 +364,8 @@ local function start(queue, key, state, new_since)
     local recent = origin and advance(origin, state) or ''
 
     call('UNLINK', key)                 -- it may be damaged
-    call('HSET', key, 's', encode_state(state), 'r', recent)
+    call('HSET', key, 's', encode_state(state, STATE), 'r', recent)
+    store_failures(key, nil, state)
     call('PEXPIRE', key, TTL)
 end
 
@@ -266,8 +375,8 @@ end
 -- whether it gets one.  Returns whether the queue has changed recently.
 function History.sample(queue, now, new_since, may_start)
     local key, minute = Keys.history(queue), floor(now / History.MINUTE)
-    local fields = try('HMGET', key, 's', 'r')
-    local previous, recent = decode_state(fields[1]), fields[2] or ''
+    local fields = try('HMGET', key, 's', 'r', 'f')
+    local previous, recent = decode_state(fields[1], STATE), fields[2] or ''
 
     if previous and previous.minute == minute then
         return not is_quiet(previous)
@@ -282,6 +391,10 @@ function History.sample(queue, now, new_since, may_start)
     local state = new_state(queue, minute, totals,
                             Estimate.states(queue, now, stored))
 
+    if state.in_flight > 0 then
+        Waits.request_audit(queue, now)
+    end
+
     if not previous then
         if not may_start() then
             return false
@@ -292,11 +405,17 @@ function History.sample(queue, now, new_since, may_start)
         return true
     end
 
+    local failures = decode_state(fields[3], FAILURE_STATE)
+
+    add_failures(previous, failures)
+
     local latest = advance(previous, state)
 
     if stored == 0 and is_quiet(previous) and is_quiet(state) then
         return false
     end
+
+    store_failures(key, failures, state)
 
     if minute ~= previous.minute + 1 or minute % RECENT == 1 then
         move_points(key, previous, recent, minute)
@@ -304,9 +423,40 @@ function History.sample(queue, now, new_since, may_start)
         recent = ''
     end
 
-    call('HSET', key, 's', encode_state(state), 'r', recent .. latest)
+    call('HSET', key, 's', encode_state(state, STATE), 'r', recent .. latest)
 
     return not is_quiet(state)
+end
+
+
+-- Returns { retrying, failed_attempts } by step, and the first step for which
+-- they are known: a full field may have dropped earlier ones.
+local function read_failures(key, seconds)
+    local fields = try('HMGET', key, 'f', seconds == 60 and 'fm' or 'fh')
+    local failures = decode_state(fields[1], FAILURE_STATE)
+    local points, by_step = fields[2] or '', {}
+
+    if not failures then
+        return by_step, 0
+    end
+
+    local is_full = #points > MAX_FAILURE_BYTES - MAX_FAILURE_POINT
+    local latest, position = failures.minute, 1
+
+    if seconds ~= 60 then
+        points, latest = points .. hour_failure_point(failures), hour_of(latest)
+    end
+
+    local step, ends = point_at(FAILURE_POINT, points, position, latest)
+    local first = is_full and step or 0
+
+    while step do
+        by_step[step] = decode(points, position + 1, ends)
+        position = ends + 1
+        step, ends = point_at(FAILURE_POINT, points, position, latest)
+    end
+
+    return by_step, first
 end
 
 
@@ -314,8 +464,9 @@ end
 -- step is 60 or 3600 seconds, and at is in Unix seconds.  Errors: NOQUEUE.
 -- Cost: O(180).
 History.queue_history = Records.with_plan(function(_, args, queue)
-    local fields = try('HMGET', Keys.history(queue), 's', 'r', 'm', 'h')
-    local state, seconds, reply = decode_state(fields[1]), tonumber(args.step), {}
+    local key, seconds, reply = Keys.history(queue), tonumber(args.step), {}
+    local fields = try('HMGET', key, 's', 'r', 'm', 'h')
+    local state = decode_state(fields[1], STATE)
 
     if not state then
         return reply
@@ -332,16 +483,22 @@ History.queue_history = Records.with_plan(function(_, args, queue)
     end
 
     local current, position = floor(Context.now() / 1000 / seconds), 1
-    local step, ends = point_at(points, position, latest)
+    local failures, first = read_failures(key, seconds)
+    local step, ends = point_at(POINT, points, position, latest)
 
     while step and step <= current do
-        if step > current - kept then
-            Lib.append(reply, step * seconds,
-                       unpack(decode(points, position + 1, ends)))
+        if step > current - kept and step >= first then
+            local counts = decode(points, position + 1, ends)
+            local retrying, failed_attempts = unpack(failures[step] or { 0, 0 })
+            local in_flight = counts[5]
+
+            -- An hour's in_flight can be from a later sample, by 0.4.0.
+            Lib.append(reply, step * seconds, unpack(counts))
+            Lib.append(reply, min(retrying, in_flight), failed_attempts)
         end
 
         position = ends + 1
-        step, ends = point_at(points, position, latest)
+        step, ends = point_at(POINT, points, position, latest)
     end
 
     return reply

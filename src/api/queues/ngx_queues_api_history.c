@@ -5,7 +5,7 @@
 #include "../../store/queue/ngx_queues_store_history.h"
 
 
-#define NGX_QUEUES_API_POINT_SIZE  160      /* of JSON, as a hint */
+#define NGX_QUEUES_API_POINT_SIZE  200      /* of JSON, as a hint */
 
 
 static void
@@ -37,8 +37,10 @@ ngx_queues_api_history_done(ngx_queues_api_t *api,
         ngx_queues_json_uint(&out, "sent", point[i].sent);
         ngx_queues_json_uint(&out, "acknowledged", point[i].acknowledged);
         ngx_queues_json_uint(&out, "deadLettered", point[i].dead_lettered);
+        ngx_queues_json_uint(&out, "failedAttempts", point[i].failed_attempts);
         ngx_queues_json_uint(&out, "visible", point[i].visible);
         ngx_queues_json_uint(&out, "inFlight", point[i].in_flight);
+        ngx_queues_json_uint(&out, "retrying", point[i].retrying);
         ngx_queues_json_uint(&out, "delayed", point[i].delayed);
         ngx_queues_json_end_object(&out);
     }

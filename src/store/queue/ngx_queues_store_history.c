@@ -10,6 +10,8 @@ static const ngx_queues_column_t  ngx_queues_store_point_columns[] = {
     ngx_queues_column(ngx_queues_store_point_t, visible, UINT),
     ngx_queues_column(ngx_queues_store_point_t, in_flight, UINT),
     ngx_queues_column(ngx_queues_store_point_t, delayed, UINT),
+    ngx_queues_column(ngx_queues_store_point_t, retrying, UINT),
+    ngx_queues_column(ngx_queues_store_point_t, failed_attempts, UINT),
     ngx_queues_null_column
 };
 

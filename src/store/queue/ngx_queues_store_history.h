@@ -22,6 +22,8 @@ typedef struct {
     uint64_t           visible;
     uint64_t           in_flight;
     uint64_t           delayed;
+    uint64_t           retrying;
+    uint64_t           failed_attempts;
 } ngx_queues_store_point_t;
 
 
