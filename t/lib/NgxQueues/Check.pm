@@ -205,8 +205,8 @@ sub _queue {
                               "q$q");
             return "$root: $q: queue_count: $count" if ref $count ne 'ARRAY';
 
-            # later columns lie between the 14 fixed ones and the 11 counts
-            splice @$count, 14, -11;
+            # later columns lie between the 14 fixed ones and the 13 counts
+            splice @$count, 14, -13;
 
             # the count repairs damage, which must not hide it
             return "$root: $q: $r->{damage}" if $r->{damage};
