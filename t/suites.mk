@@ -27,7 +27,8 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     engine/*/model engine/*/history engine/log/moves engine/log/runs \
     engine/*/planted* engine/queue/wrong_types compat/* compat/*/* unit/* \
     engine/queue/bounded* engine/queue/fifo engine/queue/redrive \
-    engine/queue/maintain engine/push/push engine/push/delivery \
+    engine/queue/maintain engine/queue/waiting_retries \
+    engine/push/push engine/push/delivery \
     engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory \
     enqueue/outage docs/run_topologies redis/slow_link push/unserved \
     redis/fencing* redis/cluster_fencing redis/replicas_all \

@@ -66,12 +66,8 @@ local function plan_retry(queue, lease, id, field, count, ends, now)
     local due = (is_last or lease.is_unattempted) and ends
                 or ends + RetryPolicy.delay(lease.delays, count)
 
-    if due <= start then
-        return due
-    end
-
     if is_last and lease.has_failed and Dead.dead_letter_queue(queue)
-        or queue.mrc > 0 and (lease.delays or lease.on_final)
+        or due > start and queue.mrc > 0 and (lease.delays or lease.on_final)
            and Retry.expires_by(queue, id, due)
     then
         field.is_final = not is_last
@@ -83,7 +79,7 @@ local function plan_retry(queue, lease, id, field, count, ends, now)
         return start
     end
 
-    if not is_last then
+    if due > start and not is_last then
         field.start, field.due = start, due
     end
 
