@@ -630,7 +630,7 @@ components:
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
     range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
-    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, delayed], default: visible}}
+    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, retrying, delayed], default: visible}}
 
   responses:
     Error:
@@ -743,10 +743,11 @@ components:
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
         counts:
           type: object
-          required: [visible, inFlight, delayed, deadLetterSource, oldestMessageAgeSeconds, approximateBytes, approximateDiskBytes]
+          required: [visible, inFlight, retrying, delayed, deadLetterSource, oldestMessageAgeSeconds, approximateBytes, approximateDiskBytes]
           properties:
             visible: {$ref: '#/components/schemas/Count'}
             inFlight: {$ref: '#/components/schemas/Count'}
+            retrying: {$ref: '#/components/schemas/Count', description: The part of inFlight that waits for a retry}
             delayed: {$ref: '#/components/schemas/Count'}
             deadLetterSource: {$ref: '#/components/schemas/Count'}
             oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count'}
@@ -764,12 +765,13 @@ components:
               lastRunAt: {type: [string, 'null'], format: date-time, description: The last run that was sent}
         totals:
           type: object
-          required: [sent, acknowledged, expired, deadLettered]
+          required: [sent, acknowledged, expired, deadLettered, failedAttempts]
           properties:
             sent: {$ref: '#/components/schemas/Count'}
             acknowledged: {$ref: '#/components/schemas/Count'}
             expired: {$ref: '#/components/schemas/Count'}
             deadLettered: {$ref: '#/components/schemas/Count'}
+            failedAttempts: {$ref: '#/components/schemas/Count', description: Deliveries that failed. Postponements do not count.}
         lastExpiredAt: {$ref: '#/components/schemas/Timestamp'}
         subscription:
           type: [object, 'null']
@@ -794,16 +796,18 @@ components:
         points: {type: array, items: {$ref: '#/components/schemas/HistoryPoint'}}
 
     HistoryPoint:
-      description: The first three counts are per step. The others are the state at its end.
+      description: The first four counts are per step. The others are the state at its end.
       type: object
-      required: [at, sent, acknowledged, deadLettered, visible, inFlight, delayed]
+      required: [at, sent, acknowledged, deadLettered, failedAttempts, visible, inFlight, retrying, delayed]
       properties:
         at: {type: string, format: date-time, description: The end of the step}
         sent: {type: integer, format: int64}
         acknowledged: {type: integer, format: int64}
         deadLettered: {type: integer, format: int64}
+        failedAttempts: {type: integer, format: int64}
         visible: {type: integer, format: int64}
         inFlight: {type: integer, format: int64}
+        retrying: {type: integer, format: int64, description: The part of inFlight that waits for a retry}
         delayed: {type: integer, format: int64}
 
     NewMessage:

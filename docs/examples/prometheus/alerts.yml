@@ -261,20 +261,40 @@ groups:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: the queue is paused, and {{ $value | humanize }} messages are waiting"
           description: "They expire at the end of their retention. Run 'queuectl queues resume QUEUE'."
 
+      # Messages that count toward the in-flight limit, which exempts up to a
+      # million waiting retries. Pub/Sub subscriptions do not report any.
+      - record: queues:running
+        expr: >
+          max by (organization, project, queue) (
+            queues_queue_messages{state="in_flight"}
+              - ignoring (state) clamp_max(queues_queue_retrying_messages, 1000000)
+            or ignoring (state) queues_queue_messages{state="in_flight"})
+
       # The limit is 120,000, or 20,000 in a FIFO queue. No label gives the kind,
       # so the second range also matches a standard queue that stays within it.
       - alert: QueuesInFlightLimit
-        expr: >
-          max by (organization, project, queue) (
-            queues_queue_messages{state="in_flight"}) >= 119000
-          or max by (organization, project, queue) (
-            queues_queue_messages{state="in_flight"}) >= 19800 <= 20010
+        expr: queues:running >= 119000 or queues:running >= 19800 <= 20010
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanize }} messages are in flight, at or near the limit"
-          description: "At the limit, new messages are not delivered. Messages that wait for a retry count too."
+          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanize }} messages are running, at or near the in-flight limit"
+          description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
+
+      # Over a quarter of the finished attempts failed, and at least five.
+      - alert: QueuesJobsFailing
+        expr: >
+          max by (organization, project, queue) (
+            increase(queues_queue_failed_attempts_total[15m])
+              / (increase(queues_queue_failed_attempts_total[15m])
+                 + increase(queues_queue_messages_acknowledged_total[15m]))
+            and increase(queues_queue_failed_attempts_total[15m]) >= 5) > 0.25
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanizePercentage }} of attempts fail"
+          description: "For the reasons, run 'queuectl messages reasons QUEUE --state retrying'."
 
       - alert: QueuesProjectMemoryHigh
         expr: >

@@ -450,12 +450,82 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, organization: o, project: p, queue: standard }
             exp_annotations:
-              summary: "o/p standard: 120k messages are in flight, at or near the limit"
-              description: "At the limit, new messages are not delivered. Messages that wait for a retry count too."
+              summary: "o/p standard: 120k messages are running, at or near the in-flight limit"
+              description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
           - exp_labels: { severity: warning, organization: o, project: p, queue: fifo }
             exp_annotations:
-              summary: "o/p fifo: 20k messages are in flight, at or near the limit"
-              description: "At the limit, new messages are not delivered. Messages that wait for a retry count too."
+              summary: "o/p fifo: 20k messages are running, at or near the in-flight limit"
+              description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
+
+  - name: a million waiting retries do not count toward the in-flight limit
+    interval: 1m
+    input_series:
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="waiting", state="in_flight"}
+        values: 200000x30
+      - series: queues_queue_retrying_messages{job="queues", instance="a", organization="o", project="p", queue="waiting"}
+        values: 199990x30
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="both", state="in_flight"}
+        values: 170000x30
+      - series: queues_queue_retrying_messages{job="queues", instance="a", organization="o", project="p", queue="both"}
+        values: 50000x30
+      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="flooded", state="in_flight"}
+        values: 1120000x30
+      - series: queues_queue_retrying_messages{job="queues", instance="a", organization="o", project="p", queue="flooded"}
+        values: 1120000x30
+    alert_rule_test:
+      - alertname: QueuesInFlightLimit
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, organization: o, project: p, queue: both }
+            exp_annotations:
+              summary: "o/p both: 120k messages are running, at or near the in-flight limit"
+              description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
+          - exp_labels: { severity: warning, organization: o, project: p, queue: flooded }
+            exp_annotations:
+              summary: "o/p flooded: 120k messages are running, at or near the in-flight limit"
+              description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
+
+  - name: jobs fail
+    interval: 1m
+    input_series:
+      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="all"}
+        values: 0x20 300x40
+      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="all"}
+        values: 0x60
+      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="half"}
+        values: 0+10x60
+      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="half"}
+        values: 0+10x60
+      - series: queues_queue_failed_attempts_total{job="queues", instance="b", organization="o", project="p", queue="half"}
+        values: 0+10x60
+      - series: queues_queue_messages_acknowledged_total{job="queues", instance="b", organization="o", project="p", queue="half"}
+        values: 0+10x60
+      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="few"}
+        values: 0+10x60
+      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="few"}
+        values: 0+100x60
+      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="once"}
+        values: 0x20 1x40
+      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="once"}
+        values: 0x60
+      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="idle"}
+        values: 300x60
+      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="idle"}
+        values: 0x60
+    alert_rule_test:
+      - alertname: QueuesJobsFailing
+        eval_time: 4m
+      - alertname: QueuesJobsFailing
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: warning, organization: o, project: p, queue: all }
+            exp_annotations:
+              summary: "o/p all: 100% of attempts fail"
+              description: "For the reasons, run 'queuectl messages reasons QUEUE --state retrying'."
+          - exp_labels: { severity: warning, organization: o, project: p, queue: half }
+            exp_annotations:
+              summary: "o/p half: 50% of attempts fail"
+              description: "For the reasons, run 'queuectl messages reasons QUEUE --state retrying'."
 
   - name: messages are lost to their consumers
     interval: 1m
