@@ -84,7 +84,7 @@ CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     pubsub/snapshots pubsub/grpc_calls push/location sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
     queues/groups replies/nodes replies/pull backlog/same_results \
-    queues/stored_history dashboard/dashboard)
+    queues/stored_history queues/failing_jobs dashboard/dashboard)
 
 TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
     redis/fencing* redis/replicas_all \

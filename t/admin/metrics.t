@@ -250,7 +250,8 @@ my %is = $m->{text} =~ /^queues_(\w+)\{organization="acme",project="shop",queue=
 my $age = delete $is{queue_oldest_message_age_seconds};
 ok(defined $age && $age <= time - $^T + 1, 'how old the oldest message is');
 is_deeply(\%is, { queue_messages_sent_total => 3, queue_messages_acknowledged_total => 2,
-                  queue_messages_expired_total => 0, queue_paused => 0 },
+                  queue_messages_expired_total => 0, queue_paused => 0,
+                  queue_retrying_messages => 0, queue_failed_attempts_total => 0 },
           'what came and went');
 like($m->{text}, qr/queue_messages\{organization="acme",project="shop",queue="gcp\.sub\.mine",state="in_flight"\} 0/,
      'subscriptions of Pub/Sub');
@@ -259,6 +260,8 @@ is($m->look('queues_queues_left_out'), 0, 'none is left out');
 is($m->look('queues_projects_complete'), 1, 'no project is');
 ok($m->{text} !~ /oldest_message.*queue="gcp\.sub\.mine"/, 'one without messages has no age');
 unlike($m->{text}, qr/^queues_queue_paused.*gcp\.sub\./m, 'Pub/Sub has no pause');
+unlike($m->{text}, qr/^queues_queue_(?:retrying|failed).*gcp\.sub\./m,
+       'and no waiting retries or failed attempts');
 
 my %other = map { $_ => NgxQueues::Metrics->new($m->{client}, "/$_") } qw/none two some/;
 my $text = $other{none}->scrape;

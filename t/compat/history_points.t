@@ -62,10 +62,12 @@ sub has_history {
     my ($node, $name) = @_;
     my %first_hour = (%{ $minutes[1] }, acknowledged => 2,
                       sent => sum map { $_->{sent} } @minutes[0, 1]);
+    my @added = $node == $current ? (retrying => 0, failedAttempts => 0) : ();
 
     $site->route_to($node);
-    is_deeply($queue->get('/history')->{json}{points}, \@minutes, "$name: minutes");
-    is_deeply($queue->get('/history?range=7d')->{json}{points}, [\%first_hour],
+    is_deeply($queue->get('/history')->{json}{points}, [map { +{ %$_, @added } } @minutes],
+              "$name: minutes");
+    is_deeply($queue->get('/history?range=7d')->{json}{points}, [{ %first_hour, @added }],
               "$name: hours");
 
     return;

@@ -44,7 +44,7 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
     elts = fuzz_call.reply->elts;
 
     fuzz_assert(fuzz_call.reply->nelts == 9 + 3 * metrics->largest.nelts
-                                          + 13 * metrics->queues.nelts);
+                                          + 15 * metrics->queues.nelts);
     fuzz_assert(metrics->queue_count == fuzz_unsigned(&elts[1])
                 && metrics->totals.expired == fuzz_unsigned(&elts[2])
                 && metrics->totals.dead_lettered == fuzz_unsigned(&elts[3])
@@ -74,9 +74,11 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
                     && queue->totals.expired == fuzz_unsigned(&elts[8])
                     && queue->totals.dead_lettered == fuzz_unsigned(&elts[9])
                     && queue->totals.dropped == fuzz_unsigned(&elts[10])
-                    && queue->paused == elts[12].integer);
+                    && queue->counts.retrying == elts[11].integer
+                    && queue->totals.failed_attempts == fuzz_unsigned(&elts[12])
+                    && queue->paused == elts[14].integer);
 
-        elts += 13;
+        elts += 15;
     }
 }
 

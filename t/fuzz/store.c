@@ -196,6 +196,9 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
                         && totals->acknowledged == fuzz_unsigned(&elts[7])
                         && totals->expired == fuzz_unsigned(&elts[8])
                         && totals->dead_lettered == fuzz_unsigned(&elts[9]));
+
+            fuzz_assert(counts->retrying == elts[11].integer
+                        && totals->failed_attempts == fuzz_unsigned(&elts[12]));
         }
 
         break;

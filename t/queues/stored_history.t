@@ -54,7 +54,7 @@ next_minute($server, $standard);
 
 my $at = strftime('%FT%H:00:00Z', gmtime $clock->now);
 my %point = (at => $at, sent => 5, acknowledged => 1, deadLettered => 0, visible => 2,
-             inFlight => 1, delayed => 1);
+             inFlight => 1, delayed => 1, retrying => 0, failedAttempts => 0);
 my $minutes = { stepSeconds => 60, points => [\%point] };
 
 is_deeply($standard->get($_)->{json}, $minutes, $_) for '/history', '/history?range=3h';

@@ -478,8 +478,8 @@ ngx_queues_api_counts_write(ngx_queues_json_t *out,
     ngx_queues_json_object(out, "counts");
     ngx_queues_json_int(out, "visible", counts->visible);
     ngx_queues_json_int(out, "inFlight", counts->in_flight);
-    ngx_queues_json_int(out, "retrying", counts->retrying);
     ngx_queues_json_int(out, "delayed", counts->delayed);
+    ngx_queues_json_int(out, "retrying", counts->retrying);
     ngx_queues_json_int(out, "deadLetterSource", counts->sources);
     ngx_queues_json_int(out, "oldestMessageAgeSeconds",
                         ngx_max(counts->oldest, 0));

@@ -202,7 +202,7 @@ sub count {
 
     splice @all, 0, 9 + 3 * $all[8];
 
-    while (my @row = splice @all, 0, 13) {
+    while (my @row = splice @all, 0, 15) {
         my $name = $row[0] =~ s/^gcp\.sub\.//r;
         my $s = $sub{$name} or next;
         my $there = $row[2] + $row[3] + $row[4];

@@ -38,7 +38,7 @@ sub page {
 
     splice @rest, 0, 3 * $largest;
 
-    while (my @row = splice @rest, 0, 13) {
+    while (my @row = splice @rest, 0, 15) {
         push @{ $page{names} }, $row[0];
         $page{of}{ $row[0] } = {
             kind => $row[1], counts => "@row[2 .. 4]", oldest => $row[5],

@@ -52,6 +52,20 @@ sub counts_of { return map { "@$_{@COUNTS}" } points(@_) }
 sub latest { return (counts_of(@_))[-1] }
 sub history_keys { return scalar @{ $r->call('KEYS', "$root:hs:*") } }
 
+sub failures { return map { "@$_{qw/retrying failed_attempts/}" } points(@_) }
+sub fields { return join ' ', sort @{ $r->call('HKEYS', "$root:hs:$_[0]") } }
+
+# Fails some messages, which then wait for these seconds.
+sub fail_some {
+    my ($queue, $take, $count, $seconds) = @_;
+    my (undef, @messages) = $take->($queue, $count, 600);
+
+    return f('report_failure', map {
+        ($queue, hot($queue, 's') =~ /^\d+:[^:]+:(\d+):/, token(), $seconds, 'worker: no',
+         ref eq 'HASH' ? $_->{id} : $_->[0])
+    } @messages);
+}
+
 # Starts with an empty Redis, 10 seconds into an hour.
 sub scenario {
     my ($name, $code) = @_;
@@ -111,6 +125,38 @@ for my $kind (qw/standard fifo/) {
         is(history_keys(), 1, 'deleting a queue deletes its history');
         f('queue_delete', $_) for "q$dead", 'nunused';
         is_deeply($r->call('KEYS', "$root:hs*"), [], 'the last queue leaves no key');
+    };
+
+    scenario "$kind: failures" => sub {
+        my $queue = create('jobs', kind => $kind);
+
+        $send->($queue, 1 .. 9);
+        used();
+        minutes(1);
+        is(fields($queue), 'r s', 'a queue without failures stores none');
+
+        fail_some($queue, $receive, 3, 150);
+        minutes(1);
+        fail_some($queue, $receive, 2, 7200);
+        minutes(1) for 1 .. 2;
+        is_deeply([failures($queue)], ['0 0', '3 3', '5 2', '2 0'],
+                  'the retries at the end of each step, and its failed attempts');
+
+        f('queue_purge', "q$queue");
+        $send->($queue, 10 .. 17);
+        fail_some($queue, $receive, 7, 7200);
+        minutes(1);
+        is((failures($queue))[-1], '7 7', 'a purge restarts the total');
+
+        minutes(55);
+        is_deeply([failures($queue, 3600)], ['7 12'], 'the hour has the sum');
+        f('queue_purge', "q$queue");
+        $send->($queue, 18);
+        minutes(1) for 1 .. 300;
+        is_deeply([grep { $_ ne '0 0' } failures($queue)], [],
+                  'a step number that repeats brings back no failures');
+        is_deeply([(failures($queue, 3600))[0, 1]], ['7 12', '0 0'], 'the hour stays');
+        is(fields($queue), 'f fh h m r s', 'the minutes of the failures are gone');
     };
 }
 
@@ -197,6 +243,29 @@ scenario 'the clock goes back' => sub {
     is(scalar points($queue, 3600), 1, 'and each hour');
 };
 
+scenario 'failures when the clock goes back, and after damage' => sub {
+    my $queue = create('clock');
+
+    put($queue, '', 1 .. 9);
+    used();
+    minutes(1) for 1 .. 5;
+    fail_some($queue, \&take, 2, 30);
+    minutes(1) for 1 .. 5;
+    f('queue_purge', "q$queue");
+    put($queue, '', 1 .. 9);
+    advance(-480);
+    used();
+    minutes(1) for 1 .. 8;
+    is_deeply([failures($queue)], [('0 0') x 9], 'those in the future are dropped');
+
+    fail_some($queue, \&take, 2, 7200);
+    minutes(1);
+    $r->call('HSET', "$root:hs:$queue", 'f', 'x', 'fm', "\xff" x 9);
+    is(scalar points($queue), 10, 'damaged failures leave the other counts');
+    minutes(1);
+    is((failures($queue))[-1], '2 2', 'and start again');
+};
+
 scenario 'a full Redis' => sub {
     my ($old, $new) = map { create($_) } qw/old new/;
 
@@ -232,15 +301,19 @@ scenario 'many queues, and damage' => sub {
 };
 
 # FIFO totals are fields, so they can be raised without sending as many messages.
-for my $case ([1e4, 'all', 180, 168], [1e12, 'the newest', 100, 100]) {
-    my ($per_minute, $kept, @least) = @$case;
+for my $case ([1e4, 0, 'all', 180, 168], [1e12, 0, 'the newest', 100, 100],
+              [1e4, 1e4, 'all', 180, 168], [1e12, 1e4, 'the newest', 100, 100],
+              [1e4, 1e12, 'the newest', 100, 100], [1e12, 1e12, 'the newest', 100, 100])
+{
+    my ($per_minute, $failed, $kept, @least) = @$case;
 
-    scenario "the size at $per_minute messages a step" => sub {
+    scenario "the size at $per_minute messages and $failed failures a step" => sub {
         my $queue = create('large', kind => 'fifo', ret => 1209600);
         my $largest = 0;
         my $step = sub {
             $r->call('HINCRBY', "$root:h:$queue", 'in', sprintf '%.0f', 2 * $per_minute);
             $r->call('HINCRBY', "$root:h:$queue", 'dl', sprintf '%.0f', $per_minute);
+            $r->call('HINCRBY', "$root:h:$queue", 'fa1', sprintf '%.0f', $failed);
             minutes($_[0]);
             $largest = max($largest, $r->call('MEMORY', 'USAGE', "$root:hs:$queue",
                                               'SAMPLES', 0));
@@ -260,6 +333,8 @@ for my $case ([1e4, 'all', 180, 168], [1e12, 'the newest', 100, 100]) {
             is_deeply([map { (now_s() - $_->{at}) / $seconds } @points],
                       [reverse 0 .. $#points], 'without a gap');
             cmp_ok($points[-1]{sent}, '==', 2 * $per_minute * $seconds / 60, 'and exact');
+            is(scalar(grep { $_->{failed_attempts} < $failed } @points), 0,
+               'each with its failures');
         }
     };
 }
