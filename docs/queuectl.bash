@@ -141,7 +141,7 @@ _queuectl_value() {
         --snapshot)
             echo snapshots ;;
         --state|-s)
-            echo visible inFlight delayed running waiting ;;
+            echo visible inFlight delayed running retrying ;;
         --range)
             echo 3h 7d ;;
         --format)
@@ -252,7 +252,7 @@ _queuectl() {
         'logs '*/--group|'logs '*/-g)   value=groups ;;
         'logs '*/--partition)           value=partitions ;;
         'messages run-now'/--state|'messages run-now'/-s)
-            value='waiting delayed' ;;
+            value='retrying delayed' ;;
     esac
 
     if [ -z "$value" ] && [[ $current == -* ]]; then

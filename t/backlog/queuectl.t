@@ -59,7 +59,7 @@ subtest 'disk use' => sub {
     like($cli->ok('queues', 'list')->{out},
          qr/MEMORY +DISK\nfailed .*B +-\norders .*B +8\.0 KiB\n\z/, 'in the list');
     like($cli->ok('queues', 'list', '--counts')->{out},
-         qr/DISK +VISIBLE .*\n.*\norders .* 8\.0 KiB +2 +0 +0\n\z/, 'before the counts');
+         qr/DISK +VISIBLE .*\n.*\norders .* 8\.0 KiB +2 +0 +0 +0\n\z/, 'before the counts');
 };
 
 my $skipped = qr/warning: skipped message $lost, whose body is lost/;

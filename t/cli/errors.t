@@ -288,16 +288,24 @@ like($r->{err}, qr/lines 1 to 2 may or may not have been stored/, 'nobody knows'
 $e->on("$path/q/messages/receive", { body => '{"messages":[]}' });
 
 for my $case ([fifo => 19_999, 0], [fifo => 20_000, 1], [standard => 119_999, 0],
-              [standard => 120_000, 1])
+              [standard => 120_000, 1], [fifo => 20_000, 0, 1], [standard => 120_300, 1, 300],
+              [standard => 1_119_999, 0, 1_119_999], [standard => 1_120_000, 1, 1_120_000])
 {
-    my ($kind, $in_flight, $stopped) = @$case;
-    my $queue = qq({"name":"q","kind":"$kind","counts":{"inFlight":$in_flight}});
+    my ($kind, $in_flight, $stopped, $retrying) = @$case;
+    my $counts = qq("inFlight":$in_flight) . ($retrying ? qq(,"retrying":$retrying) : '');
+    my $queue = qq({"name":"q","kind":"$kind","counts":{$counts}});
 
     $e->on('*', { body => qq({"queues":[$queue]}) }, { body => $queue });
     is(() = ($c->ok({ env => \%env }, qw/queues list/)->{out}
              . $c->ok({ env => \%env }, qw/receive q/)->{err}) =~ /in-flight limit/g,
-       2 * $stopped, "the list and a receive with $in_flight in flight, $kind");
+       2 * $stopped, "the list and a receive with $counts, $kind");
 }
+
+$e->on('*', { body => '{"points":[{"at":"old","inFlight":5},'
+                      . '{"at":"new","inFlight":5,"retrying":3,"failedAttempts":7}]}' });
+like($c->ok({ env => \%env }, qw/queues history q/)->{out},
+     qr/RETRYING +FAILED\nold .* 5 +- +- +-\nnew .* 5 +- +3 +7\n/,
+     'history, with and without the failures');
 
 # what is odd, and shown all the same: never a control character
 

@@ -121,8 +121,8 @@ like($c->run(qw/queues update jobs --retry/, '5s, 1m')->{err},
 $c->ok(qw/send pay x --group g/);
 $r = $c->ok(qw/queues list --counts/);
 is($r->{lines}[0] =~ s/  +/, /gr, 'NAME, KIND, STATUS, VISIBILITY, RETENTION, DELAY, '
-   . 'DEAD LETTERS, CREATED, MEMORY, VISIBLE, IN FLIGHT, DELAYED', 'list: counts');
-like($r->{lines}[-1], qr/^pay +fifo +.* (?:[1-9]\d+ B|\d\.\d KiB) +1 +0 +0$/, 'of each');
+   . 'DEAD LETTERS, CREATED, MEMORY, VISIBLE, IN FLIGHT, DELAYED, RETRYING', 'list: counts');
+like($r->{lines}[-1], qr/^pay +fifo +.* (?:[1-9]\d+ B|\d\.\d KiB) +1 +0 +0 +0$/, 'of each');
 is($c->ok(qw/queues list --counts --prefix pay --json/)->{json}[0]{counts}{visible},
    1, 'list: counts in JSON');
 is($c->run(qw/queues list --counts --names/)->{status}, 2,

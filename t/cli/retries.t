@@ -125,7 +125,17 @@ for my $kind (qw/standard fifo/) {
         $queue->receive;
 
         is_deeply([map { join ' ', sort @{ $cli->ok('peek', $name, '--raw', '-s', $_)->{lines} } }
-                   qw/waiting running inFlight/], ['a1 b2 c3', 'd4', 'a1 b2 c3 d4'], 'peek');
+                   qw/retrying waiting running inFlight/],
+                  ['a1 b2 c3', 'a1 b2 c3', 'd4', 'a1 b2 c3 d4'], 'peek');
+        like($cli->ok(qw/queues list --counts --prefix/, $name)->{out},
+             qr/^$name +$kind +3 retrying  .* 1 +4 +0 +3$/m, 'the list');
+
+        my $shown = $cli->ok(qw/queues get/, $name)->{out};
+        my ($advice) = $shown =~ /^In flight +4\n  Running +1\n  Retrying +3; see: queuectl (.*)$/m;
+
+        like($shown, qr/^Failed attempts +3$/m, 'get counts failed attempts');
+        is_deeply([map { "$_->{count} $_->{reason}" } @{ $cli->ok(split(' ', $advice), '--json')->{json} }],
+                  ["2 $declined", "1 $timeout"], 'and its advice leads to their reasons');
         is($cli->ok('peek', $name, qw/--raw -s running -n 1/)->{out}, "d4\n", '--max counts matches');
         like($cli->ok('peek', $name, qw/-s running/)->{out}, qr/^State +inFlight \(running\)$/m,
              'a running job');
@@ -161,6 +171,7 @@ for my $kind (qw/standard fifo/) {
         is_deeply($cli->ok(qw/messages run-now --json/, $name)->{json},
                   [{ due => 1, remaining => 0, failed => [] }], 'all');
         is($queue->counts, '4 1 0', 'the running job is untouched');
+        like($cli->ok(qw/queues get/, $name)->{out}, qr/^  Running +1\n  Retrying +0$/m, 'no retry waits');
 
         $queue->ack(grep { $_->{body} eq 'a1' } $queue->drain);
         like(outcome(qw/messages run-now/, $name, $ids[0]), qr/^3 .*is not in queue/, 'a finished job');
@@ -172,7 +183,7 @@ subtest 'scheduled jobs, and invalid selections' => sub {
     my @run_now = (qw/messages run-now/, $queue->name);
 
     $cli->ok('send', $queue->name, qw/report --delay 1h/);
-    $cli->ok(@run_now, @$_) for [], [qw/--match report/];
+    $cli->ok(@run_now, @$_) for [], [qw/--match report/], [qw/--state retrying/], [qw/--state waiting/];
     like(outcome(@run_now, @$_), qr/^2 /, "usage: @$_")
         for ['x'], [qw/--state running/], ['--reason', ''], [qw/--max 0/];
     is($queue->counts, '0 0 1', 'a scheduled job is not a retry');

@@ -86,8 +86,9 @@ is(join(' ', map {
 my @command = (qw/queues history/, $standard->name);
 
 is_deeply([map { [split /  +/] } @{ $cli->ok(@command)->{lines} }],
-          [['TIME', qw/SENT ACKNOWLEDGED DEAD-LETTERED VISIBLE/, 'IN FLIGHT', 'DELAYED'],
-           [$at, 5, 1, 0, 2, 1, 1]], 'queuectl prints a table');
+          [['TIME', qw/SENT ACKNOWLEDGED DEAD-LETTERED VISIBLE/, 'IN FLIGHT',
+            qw/DELAYED RETRYING FAILED/],
+           [$at, 5, 1, 0, 2, 1, 1, 0, 0]], 'queuectl prints a table');
 is_deeply(decode_json($cli->ok(@command, qw/--range 7d --json/)->{out}),
           { stepSeconds => 3600, points => [\%point] }, 'or the response');
 like($cli->run(@command, qw/--range 1h/)->{err}, qr/--range 1h: expected 3h or 7d/,

@@ -239,11 +239,12 @@ queuectl_bulk_run_now(queuectl_t *q)
     queuectl_exit_e   rc;
     queuectl_bulk_t   bulk = { .path = "/messages/run-now", .verb = "due" };
 
-    bulk.matches.state = "waiting";
-    bulk.only_waiting = state == NULL || strcmp(state, "waiting") == 0;
+    bulk.matches.state = "retrying";
+    bulk.only_waiting = state == NULL || strcmp(state, "retrying") == 0
+                        || strcmp(state, "waiting") == 0;
 
     if (!bulk.only_waiting && strcmp(state, "delayed") != 0) {
-        return queuectl_usage(q, "--state %s: expected waiting or delayed",
+        return queuectl_usage(q, "--state %s: expected retrying or delayed",
                               state);
     }
 

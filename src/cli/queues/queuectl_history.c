@@ -19,12 +19,12 @@ queuectl_history_table(queuectl_t *q, queuectl_span_t points)
 
     static const char *const  headings[] = {
         "TIME", ">SENT", ">ACKNOWLEDGED", ">DEAD-LETTERED", ">VISIBLE",
-        ">IN FLIGHT", ">DELAYED"
+        ">IN FLIGHT", ">DELAYED", ">RETRYING", ">FAILED"
     };
 
     static const char *const  counts[] = {
         "sent", "acknowledged", "deadLettered", "visible", "inFlight",
-        "delayed", NULL
+        "delayed", "retrying", "failedAttempts", NULL
     };
 
     queuectl_table_init(&table, headings,

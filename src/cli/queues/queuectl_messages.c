@@ -10,7 +10,7 @@
 
 
 #define QUEUECTL_MESSAGES_ALL_STATES                                          \
-    "visible, delayed, inFlight, running or waiting (default: all)"
+    "visible, delayed, inFlight, running or retrying (default: all)"
 
 #define QUEUECTL_MESSAGES_FILTERS(states)                                     \
     { "attribute", 'a', QUEUECTL_TEXT, "NAME=VALUE",                          \
@@ -68,7 +68,7 @@ static const queuectl_flag_t  queuectl_messages_retry_flags[] = {
 };
 
 static const queuectl_flag_t  queuectl_messages_run_now_flags[] = {
-    QUEUECTL_MESSAGES_SELECTION("waiting (default) or delayed"),
+    QUEUECTL_MESSAGES_SELECTION("retrying (default) or delayed"),
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -98,7 +98,7 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "with * in their place. Status and error codes are kept. Pass a group's\n"
       "id or reason to --reason. TEXT filters as in messages search.\n\n"
       "  queuectl messages reasons orders-dead --since 1d\n"
-      "  queuectl messages reasons orders --state waiting\n",
+      "  queuectl messages reasons orders --state retrying\n",
       queuectl_messages_filter_flags, queuectl_reasons },
 
     { "messages", "export", "QUEUE [TEXT]", 1, 2, QUEUECTL_API,

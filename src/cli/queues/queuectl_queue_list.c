@@ -34,7 +34,7 @@ queuectl_queues_list(queuectl_t *q)
     const char  *headings[] = {
         "NAME", "KIND", "STATUS", ">VISIBILITY", ">RETENTION", ">DELAY",
         "DEAD LETTERS", "CREATED", ">MEMORY", ">DISK", ">VISIBLE",
-        ">IN FLIGHT", ">DELAYED"
+        ">IN FLIGHT", ">DELAYED", ">RETRYING"
     };
 
     counts = queuectl_given(q, "counts");
@@ -43,7 +43,7 @@ queuectl_queues_list(queuectl_t *q)
         return queuectl_usage(q, "--counts and --names cannot be combined");
     }
 
-    queuectl_table_init(&table, headings, counts ? 13 : 10);
+    queuectl_table_init(&table, headings, counts ? 14 : 10);
 
     full = !q->json && !queuectl_given(q, "names");
 
@@ -127,7 +127,9 @@ queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
     cJSON        *queue;
     const cJSON  *policy, *counts;
 
-    static const char *const  states[] = { "visible", "inFlight", "delayed" };
+    static const char *const  states[] = {
+        "visible", "inFlight", "delayed", "retrying", NULL
+    };
 
     queue = cJSON_ParseWithLength(item.data, item.len);
     policy = cJSON_GetObjectItemCaseSensitive(queue, "redrivePolicy");
@@ -154,9 +156,14 @@ queuectl_queue_row(queuectl_t *q, queuectl_span_t item,
         queuectl_table_add(table, "-");
     }
 
-    for (i = 0; i < 3 && queuectl_given(q, "counts"); i++) {
-        queuectl_table_print_cell(table, "%lld",
-                                  queuectl_shown_number(counts, states[i]));
+    for (i = 0; states[i] && queuectl_given(q, "counts"); i++) {
+        if (cJSON_HasObjectItem(counts, states[i])) {
+            queuectl_table_print_cell(table, "%lld",
+                                      queuectl_shown_number(counts, states[i]));
+
+        } else {
+            queuectl_table_add(table, "-");
+        }
     }
 
     cJSON_Delete(queue);
@@ -167,13 +174,14 @@ static void
 queuectl_queue_status(queuectl_table_t *table, queuectl_span_t item,
     const cJSON *queue)
 {
-    long long        visible, age, max_backlog;
+    long long        visible, retrying, age, max_backlog;
     const cJSON     *counts, *subscription;
     queuectl_buf_t   text = { 0 };
 
     counts = cJSON_GetObjectItemCaseSensitive(queue, "counts");
     subscription = cJSON_GetObjectItemCaseSensitive(queue, "subscription");
     visible = queuectl_shown_number(counts, "visible");
+    retrying = queuectl_shown_number(counts, "retrying");
     age = queuectl_shown_number(counts, "oldestMessageAgeSeconds");
 
     if (strcmp(queuectl_shown(subscription, "state"), "paused") == 0) {
@@ -198,6 +206,11 @@ queuectl_queue_status(queuectl_table_t *table, queuectl_span_t item,
            + queuectl_shown_number(counts, "delayed") >= max_backlog)
     {
         queuectl_buf_text(&text, text.len ? ", full" : "full");
+    }
+
+    if (retrying > 0) {
+        queuectl_buf_print(&text, "%s%lld retrying", text.len ? ", " : "",
+                           retrying);
     }
 
     if (visible > 0 && queuectl_shown_number(counts, "deadLetterSource") > 0) {

@@ -86,7 +86,9 @@ const queuectl_command_t  queuectl_queues_commands[] = {
 
     { "queues", "list", "", 0, 0, QUEUECTL_API, "List queues",
       "STATUS shows paused and full queues, the in-flight limit, failing\n"
-      "subscriptions, dead letters and old backlogs.\n"
+      "subscriptions, retrying messages, dead letters and old backlogs.\n"
+      "With --counts, RETRYING is the part of IN FLIGHT that waits for a\n"
+      "retry, or - if the server does not report it.\n"
       "The list is limited to resources that the key may list.\n",
       queuectl_queues_list_flags, queuectl_queues_list },
 
@@ -97,7 +99,8 @@ const queuectl_command_t  queuectl_queues_commands[] = {
     { "queues", "history", "QUEUE", 1, 1, QUEUECTL_API,
       "Show a queue's traffic and backlog over time",
       "SENT, ACKNOWLEDGED and DEAD-LETTERED count the messages of the minute\n"
-      "or hour that ends at TIME. The other columns are the state at TIME.\n\n"
+      "or hour that ends at TIME, and FAILED its failed attempts. The other\n"
+      "columns are the state at TIME. RETRYING is a part of IN FLIGHT.\n\n"
       "  queuectl queues history orders --range 7d\n",
       queuectl_queues_history_flags, queuectl_queues_history },
 

@@ -70,7 +70,7 @@ static const queuectl_flag_t  queuectl_receive_peek_flags[] = {
     { "max", 'n', QUEUECTL_NUMBER, "N",
       "Maximum number of messages (default: 10)" },
     { "state", 's', QUEUECTL_TEXT, "STATE",
-      "visible (default), delayed, inFlight, running or waiting" },
+      "visible (default), delayed, inFlight, running or retrying" },
     { "raw", 'r', QUEUECTL_SWITCH, NULL,
       "Print only bodies, each followed by a newline" },
     { NULL, 0, 0, NULL, NULL }
@@ -98,9 +98,10 @@ const queuectl_command_t  queuectl_receive_commands[] = {
 
     { NULL, "peek", "QUEUE", 1, 1, QUEUECTL_API,
       "Show messages without receiving them",
-      "A message in flight is either running or waiting for a retry.\n\n"
+      "A message in flight is either running, or retrying: it waits for its\n"
+      "next attempt. Every --state also accepts waiting for retrying.\n\n"
       "  queuectl peek orders-dead\n"
-      "  queuectl peek orders --state waiting\n"
+      "  queuectl peek orders --state retrying\n"
       "  queuectl peek orders --state inFlight --max 100\n",
       queuectl_receive_peek_flags, queuectl_peek },
 

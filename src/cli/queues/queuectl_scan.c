@@ -58,7 +58,11 @@ static queuectl_exit_e queuectl_scan_print_id(queuectl_t *q,
     queuectl_span_t message);
 
 
-/* A full scan takes the first three, which preserves a FIFO group's order. */
+/*
+ * A full scan takes the first three, which preserves a FIFO group's order.
+ * Older nodes reject state=retrying, also in the middle of a scan, so retries
+ * are picked from the messages in flight.
+ */
 
 #define QUEUECTL_SCAN_STATES  3
 
@@ -67,6 +71,7 @@ static const queuectl_scan_state_t  queuectl_scan_states[] = {
     { "visible", "visible", QUEUECTL_SCAN_ANY },
     { "delayed", "delayed", QUEUECTL_SCAN_ANY },
     { "running", "inFlight", QUEUECTL_SCAN_RUNNING },
+    { "retrying", "inFlight", QUEUECTL_SCAN_WAITING },
     { "waiting", "inFlight", QUEUECTL_SCAN_WAITING },
     { NULL, NULL, 0 }
 };
@@ -86,7 +91,7 @@ queuectl_scan_find_state(const char *name)
     }
 
     queuectl_error("--state %s: expected visible, delayed, inFlight, running "
-                   "or waiting", name);
+                   "or retrying", name);
 
     return NULL;
 }

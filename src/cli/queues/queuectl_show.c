@@ -15,7 +15,8 @@
 
 static void queuectl_show_optional(queuectl_t *q, queuectl_table_t *t,
     const cJSON *queue);
-static void queuectl_show_counts(queuectl_table_t *t, const cJSON *counts);
+static void queuectl_show_counts(queuectl_table_t *t, const cJSON *counts,
+    const char *name);
 static void queuectl_show_dead_letters(queuectl_t *q, queuectl_table_t *t,
     queuectl_span_t span, const cJSON *queue);
 static void queuectl_message_state(queuectl_t *q, queuectl_span_t message);
@@ -92,7 +93,7 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
     item = cJSON_GetObjectItemCaseSensitive(queue, "counts");
 
     if (cJSON_IsObject(item)) {
-        queuectl_show_counts(&t, item);
+        queuectl_show_counts(&t, item, queuectl_shown(queue, "name"));
         queuectl_show_dead_letters(q, &t, span, queue);
     }
 
@@ -103,6 +104,11 @@ queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
         queuectl_table_number(&t, "Acknowledged", item, "acknowledged");
         queuectl_table_number(&t, "Expired", item, "expired");
         queuectl_table_number(&t, "Dead-lettered", item, "deadLettered");
+
+        if (cJSON_HasObjectItem(item, "failedAttempts")) {
+            queuectl_table_number(&t, "Failed attempts", item,
+                                  "failedAttempts");
+        }
     }
 
     queuectl_table_end(q, &t);
@@ -157,10 +163,28 @@ queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 
 
 static void
-queuectl_show_counts(queuectl_table_t *t, const cJSON *counts)
+queuectl_show_counts(queuectl_table_t *t, const cJSON *counts, const char *name)
 {
+    long long  retrying = queuectl_shown_number(counts, "retrying");
+
     queuectl_table_number(t, "Visible", counts, "visible");
     queuectl_table_number(t, "In flight", counts, "inFlight");
+
+    if (cJSON_HasObjectItem(counts, "retrying")) {
+        queuectl_table_add(t, "  Running");
+        queuectl_table_print_cell(t, "%lld",
+                          queuectl_shown_number(counts, "inFlight") - retrying);
+        queuectl_table_add(t, "  Retrying");
+
+        if (retrying > 0) {
+            queuectl_table_print_cell(t, "%lld; see: queuectl messages reasons "
+                                         "%s --state retrying", retrying, name);
+
+        } else {
+            queuectl_table_add(t, "0");
+        }
+    }
+
     queuectl_table_number(t, "Delayed", counts, "delayed");
     queuectl_table_number(t, "Source queues", counts, "deadLetterSource");
 

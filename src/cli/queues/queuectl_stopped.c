@@ -9,17 +9,33 @@
 #define QUEUECTL_IN_FLIGHT_STANDARD  120000
 #define QUEUECTL_IN_FLIGHT_FIFO      20000
 
+/* this many waiting retries do not count toward the limit */
+#define QUEUECTL_EXEMPT_RETRIES      1000000
+
 
 int
 queuectl_queue_at_in_flight_limit(queuectl_span_t queue)
 {
-    long long  in_flight;
+    long long        in_flight, retrying;
+    queuectl_span_t  counts = queuectl_json_get(queue, "counts");
 
-    return queuectl_json_member_number(queuectl_json_get(queue, "counts"),
-                                       "inFlight", &in_flight)
-           && in_flight >= (queuectl_json_member_is(queue, "kind", "fifo")
-                            ? QUEUECTL_IN_FLIGHT_FIFO
-                            : QUEUECTL_IN_FLIGHT_STANDARD);
+    if (!queuectl_json_member_number(counts, "inFlight", &in_flight)) {
+        return 0;
+    }
+
+    if (!queuectl_json_member_number(counts, "retrying", &retrying)
+        || retrying < 0)
+    {
+        retrying = 0;
+
+    } else if (retrying > QUEUECTL_EXEMPT_RETRIES) {
+        retrying = QUEUECTL_EXEMPT_RETRIES;
+    }
+
+    return in_flight >= retrying
+                        + (queuectl_json_member_is(queue, "kind", "fifo")
+                           ? QUEUECTL_IN_FLIGHT_FIFO
+                           : QUEUECTL_IN_FLIGHT_STANDARD);
 }
 
 
@@ -37,9 +53,8 @@ queuectl_stopped_note(queuectl_t *q, int check_limit)
         }
 
         if (check_limit && queuectl_queue_at_in_flight_limit(a.json)) {
-            queuectl_note(q, "queue %s is at its in-flight limit, which "
-                             "includes waiting retries; see: queuectl messages "
-                             "reasons %s", name, name);
+            queuectl_note(q, "queue %s is at its in-flight limit; see: "
+                             "queuectl peek %s --state inFlight", name, name);
         }
     }
 
