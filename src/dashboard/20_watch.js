@@ -116,11 +116,17 @@ document.addEventListener("visibilitychange", () => {
 const MINUTES = 5
 const past = new Map()                    // queueId → [{ at, counts, totals }]
 
+/**
+ * Adds "running". An older node omits "retrying", so all its messages in flight count as running.
+ * @param {Record<string, number>} counts
+ */
+const withRunning = (counts) => ({ ...counts, running: counts.inFlight - (counts.retrying ?? 0) })
+
 function remember(queue) {
   const samples = past.get(queue.queueId) ?? []
   const now = Date.now()
   if (samples.length > 1 && samples[samples.length - 1].at > now - EVERY / 2) samples.pop()     // too near for a rate
-  samples.push({ at: now, counts: queue.counts, totals: queue.totals ?? null })
+  samples.push({ at: now, counts: withRunning(queue.counts), totals: queue.totals ?? null })
   while (samples[0].at < now - MINUTES * 60000 - 2 * EVERY) samples.shift()
   past.set(queue.queueId, samples)
   return samples

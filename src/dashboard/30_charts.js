@@ -81,14 +81,28 @@ function chart(title, parts, unit, range = LIVE_RANGE) {
       range !== LIVE_RANGE && [2, 1].map((thirds) => h("span", {}, `${duration(range.span / 3000 * thirds)} ago`)), h("span", {}, "now")))
 }
 
+/**
+ * The class, label and name of each line. Older nodes and Pub/Sub subscriptions report no failed attempts.
+ * @param {Sample[]} samples
+ */
+const rateSeries = (samples) => [
+  ["in", "sent", "sent"], ["out", "acknowledged", "acknowledged"],
+  ...(samples[samples.length - 1].totals?.failedAttempts === undefined ? [] : [["failed", "failed attempts", "failedAttempts"]]),
+]
+
 function ratesChart(samples) {
-  return chart("Rates", [["in", "sent"], ["out", "acknowledged"]].map(([kind, name]) =>
-    [kind, name, rates(samples, name), rate(recent(samples, name))]), rate)
+  return chart("Rates", rateSeries(samples).map(([kind, text, name]) =>
+    [kind, text, rates(samples, name), rate(recent(samples, name))]), rate)
 }
 
-const DEPTHS = [["in", "visible", "visible"], ["out", "in flight", "inFlight"], ["third", "delayed", "delayed"]]
+/** @type {Record<string, string>} */
+const DEPTH_CLASSES = { visible: "in", inFlight: "out", running: "out", retrying: "failed", delayed: "third" }
 
-function depthChart(samples, names = DEPTHS) {
+/** @param {Sample[]} samples */
+const depthSeries = (samples) =>
+  queueCounts(samples[samples.length - 1].counts).map(([label, name]) => [DEPTH_CLASSES[name], label.toLowerCase(), name])
+
+function depthChart(samples, names = depthSeries(samples)) {
   const { counts } = samples[samples.length - 1]
   return chart("Backlog", names.map(([kind, text, name]) => [kind, text, levels(samples, name), count(counts[name])]), count)
 }

@@ -36,3 +36,15 @@ function putNumber(cell, n, text = count(n)) {
   cell.textContent = text
   cell.classList.toggle("zero", !n)
 }
+
+/**
+ * Keeps the cell's link, and thus its focus.
+ * @param {HTMLElement} cell
+ * @param {number} n
+ * @param {HTMLElement} link
+ */
+function putLinkedNumber(cell, n, link) {
+  link.textContent = count(n)
+  cell.classList.remove("zero")
+  if (link.parentNode !== cell) cell.replaceChildren(link)
+}

@@ -4,7 +4,7 @@
 /**
  * @typedef {{ class: string, message: string, at: string }} PushError
  * @typedef {{ health: string, lastError: PushError | null, lastSuccessAt: string | null }} PushStatus
- * @typedef {{ visible: number, inFlight: number, oldestMessageAgeSeconds: number, deadLetterSource?: number }} Counts
+ * @typedef {{ visible: number, inFlight: number, retrying?: number, oldestMessageAgeSeconds: number, deadLetterSource?: number }} Counts
  * @typedef {{ state: string, status: PushStatus }} SubscriptionSummary
  * @typedef {{ kind?: string, state?: string, counts?: Counts, totals?: { expired: number }, lastExpiredAt?: string, delaySeconds?: number,
  *   retentionSeconds?: number, redrivePolicy?: { deadLetterQueueId: string },
@@ -13,6 +13,7 @@
  */
 
 const IN_FLIGHT_LIMIT = { standard: 120000, fifo: 20000 }
+const EXEMPT_RETRIES = 1000000        // this many waiting retries do not count toward the limit
 const OLD_BACKLOG_SECONDS = 900
 const RECENT_EXPIRY_SECONDS = 7 * 86400
 
@@ -47,6 +48,9 @@ const deliveryCard = (status) => card("Push delivery", { head: healthBadge(statu
 const oldestExpiry = ({ retentionSeconds = 0, counts }) =>
   `The oldest expires in ${duration(Math.max(0, retentionSeconds - (counts?.oldestMessageAgeSeconds ?? 0)))}.`
 
+/** @param {number} retrying */
+const retryingText = (retrying) => `${plural(retrying, "message is", "messages are")} waiting for a retry.`
+
 /**
  * The reasons why a queue delivers nothing.
  * @param {Monitored} resource
@@ -55,8 +59,10 @@ const oldestExpiry = ({ retentionSeconds = 0, counts }) =>
 function stoppagesOf({ kind, state, counts }) {
   const limit = kind === "fifo" ? IN_FLIGHT_LIMIT.fifo : IN_FLIGHT_LIMIT.standard
   const problems = []
-  if (counts && counts.inFlight >= limit) {
-    const detail = `No new message is delivered until fewer than ${count(limit)} are in flight. Messages that wait for a retry count too.`
+  if (counts && counts.inFlight - Math.min(counts.retrying ?? 0, EXEMPT_RETRIES) >= limit) {
+    const counted = counts.retrying === undefined ? "in flight. Messages that wait for a retry count too"
+      : `running${counts.retrying > EXEMPT_RETRIES ? `. Waiting retries beyond ${count(EXEMPT_RETRIES)} count too` : ""}`
+    const detail = `No new message is delivered until fewer than ${count(limit)} are ${counted}.`
     problems.push({ rank: 0, label: "In-flight limit", tone: "bad", detail })
   }
   if (state === "paused") {
@@ -75,6 +81,10 @@ function problemsOf(resource) {
   const problems = stoppagesOf(resource)
   if (pushStatus?.health === "failing") {
     problems.push({ rank: 0, label: "Failing", tone: "bad", detail: pushStatus.lastError?.message ?? "" })
+  } else if (counts?.retrying) {
+    // A few retries among many running messages are the least urgent problem.
+    const rank = 2 * counts.retrying >= counts.inFlight ? 1 : 3
+    problems.push({ rank, label: "Retrying", tone: "warn", detail: retryingText(counts.retrying) })
   }
   const sinceExpiry = lastExpiredAt ? Math.max(0, Math.round((Date.now() - Date.parse(lastExpiredAt)) / 1000)) : Infinity
   if (totals?.expired && sinceExpiry < RECENT_EXPIRY_SECONDS) {

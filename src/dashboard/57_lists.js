@@ -71,17 +71,21 @@ const countsHeads = (kinds) => [["Name"], ...kinds.map(([label]) => [label, "n"]
 
 // A row of counts, with the age of the oldest message, the memory and a chart of the rates.
 // kinds: the label and the name of each count; look() asks for a sample.
+// links: by a count's name, the link that shows it unless it is zero.
 
-function countsRow(title, kinds, look) {
+function countsRow(title, kinds, look, links = {}) {
   const cells = [...kinds.map(([label]) => cellOf(label)), cellOf("Oldest message"), cellOf("Memory")]
   const chart = h("td", { class: "rates", role: "cell" })
   const row = h("tr", { role: "row" }, h("th", { scope: "row", role: "rowheader" }, title), cells, chart)
 
   watch(row, async () => {
     const sample = await look()
-    const { counts } = sample
+    const counts = withRunning(sample.counts)
     const age = counts.oldestMessageAgeSeconds
-    kinds.forEach(([, name], i) => putNumber(cells[i], counts[name]))
+    kinds.forEach(([, name], i) => {
+      if (links[name] && counts[name]) putLinkedNumber(cells[i], counts[name], links[name])
+      else putNumber(cells[i], counts[name])
+    })
     putNumber(cells[kinds.length], age, kinds.some(([, name]) => counts[name]) ? duration(age) : "–")
     putNumber(cells[kinds.length + 1], counts.approximateBytes, bytes(counts.approximateBytes))
     if (counts.approximateDiskBytes) cells[kinds.length + 1].append(h("div", { class: "small muted" }, `${bytes(counts.approximateDiskBytes)} on disk`))

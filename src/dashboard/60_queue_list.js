@@ -8,7 +8,22 @@ const QUEUE_LIST = {
   first: () => button("Create the first queue", () => createQueue(), "first"),
 }
 
-const QUEUE_COUNTS = [["Visible", "visible"], ["In flight", "inFlight"], ["Delayed", "delayed"]]
+/**
+ * The label and name of each count to show. An older node cannot separate running from retrying.
+ * @param {{ retrying?: number }} [counts]
+ */
+const queueCounts = (counts) => [
+  ["Visible", "visible"],
+  ...(counts?.retrying === undefined ? [["In flight", "inFlight"]] : [["Running", "running"], ["Retrying", "retrying"]]),
+  ["Delayed", "delayed"],
+]
+
+/**
+ * @param {string} queueId
+ * @param {Record<string, unknown>} [properties]
+ */
+const retriesLink = (queueId, properties) =>
+  h("a", { href: messagesHref(queueId, { state: "inFlight", only: "waiting" }), ...properties }, "Show failure reasons")
 
 function queueLink(queue, text = queue.name) {
   return h("a", { href: `#/queues/${queue.queue}` }, text)
@@ -27,8 +42,7 @@ async function listPage() {
 function showQueues(list) {
   const walk = walkOf(QUEUE_LIST)
   return fillList(QUEUE_LIST, list, () => someQueuesOf(walk), ({ queues, nextPageToken: next }) => [
-    queues.length ? tableOf("Queues with current counts and recent rates", countsHeads(QUEUE_COUNTS), queues.map(queueRow))
-      : emptyList(QUEUE_LIST, next),
+    queues.length ? queueTable(queues) : emptyList(QUEUE_LIST, next),
     ...pager(walk, next, () => showQueues(list)),
   ])
 }
@@ -59,11 +73,17 @@ async function listQueuesWithStatus(query) {
   return page
 }
 
-function queueRow(queue) {
+/** @param {Resource[]} queues */
+function queueTable(queues) {
+  const columns = queueCounts(queues.find((queue) => queue.counts)?.counts)
+  return tableOf("Queues with current counts and recent rates", countsHeads(columns), queues.map((queue) => queueRow(queue, columns)))
+}
+
+function queueRow(queue, columns) {
   const status = h("span", {}, statusBadges(queue))
-  return countsRow([queueLink(queue), kindBadge(queue), status], QUEUE_COUNTS, async () => {
+  return countsRow([queueLink(queue), kindBadge(queue), status], columns, async () => {
     const current = await get(queueAt(queue.queue))
     status.replaceChildren(...statusBadges({ ...queue, ...current, subscription: listedSubscriptions.get(queue.queue) }))
     return current
-  })
+  }, { retrying: retriesLink(queue.queue, { title: "Show failure reasons" }) })
 }

@@ -47,8 +47,11 @@ function findingsTable() {
     put(/** @type {Finding} */ finding, /** @type {HTMLElement[]} */ [problem, details]) {
       problem.replaceChildren(badge(finding.label, finding.tone))
       const deadLetterQueue = finding.label === "Failing" && finding.resource.redrivePolicy?.deadLetterQueueId
+      const { queue, counts } = finding.resource
+      const hasRetries = ["Failing", "Retrying"].includes(finding.label) && counts?.retrying
       if (details.contains(document.activeElement)) return
       details.replaceChildren(...errorText(finding.detail),
+        queue && hasRetries ? retriesLink(queue, { class: "excerpt" }) : "",
         deadLetterQueue ? h("a", { class: "excerpt", href: messagesHref(deadLetterQueue, {}) }, "Open dead letters") : "")
     },
   })
@@ -65,7 +68,7 @@ function attentionCard() {
   }, "link")
   const footer = h("p", { class: "under" }, coverage, " ", expand)
   const problems = card("Needs attention", { class: "table" }, h("div", {}, table.node))
-  const allClear = note("No failing subscriptions, dead letters or old backlogs found. No messages expired recently.", "ok")
+  const allClear = note("No failing subscriptions, waiting retries, dead letters or old backlogs found. No messages expired recently.", "ok")
 
   watch(box, async () => {
     const surveys = await Promise.all([listQueuesWithStatus, pubsubCounts].map((read) => survey(read, expanded ? Infinity : ATTENTION_PAGES)))

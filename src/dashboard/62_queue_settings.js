@@ -13,7 +13,7 @@ const SETTINGS = [
   ["deduplicationWindowSeconds", "Deduplication window", "seconds", "0", "How long a repeated deduplication ID is dropped; 0 turns it off: 0 to 86,400."],
   ["contentBasedDeduplication", "Content-based deduplication", "switch", false, "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes)."],
   ["fairGroups", "Fair groups", "switch", false, "Message groups take turns, so one group's backlog does not delay the others."],
-  ["maxInFlightPerGroup", "Max in flight per group", "messages", "0", "Includes messages that wait for a retry; 0 means no limit: 0 to 10,000.", { wide: true }],
+  ["maxInFlightPerGroup", "Max in flight per group", "messages", "0", "Waiting retries do not count; 0 means no limit: 0 to 10,000.", { wide: true }],
 ]
 
 // the fields of a form; queue is null for a new one

@@ -179,7 +179,12 @@ class MessagesCard {
     this.next.disabled = done ? matches.length <= end : matches.length < end
     this.replayAll.hidden = !matches.every((match) => canReplay(match, state))
     this.pager.hidden = this.previous.disabled && this.next.disabled
-    this.notice.replaceChildren(done && matches.length === 0 ? h("div", { class: "empty" }, this.emptyState()) : "")
+    this.notice.replaceChildren()
+    this.drawEmptyState()
+  }
+
+  drawEmptyState() {
+    if (this.scan.done && this.matches.length === 0) this.notice.replaceChildren(h("div", { class: "empty" }, this.emptyState()))
   }
 
   /** @param {Match[]} matches */
@@ -216,6 +221,9 @@ class MessagesCard {
     const { state, only, search, message } = this.filter
     const deadLetterQueue = this.page.queue.redrivePolicy?.deadLetterQueueId
     if (!message && !this.filtered) {
+      if (state === "visible" && this.page.queue.counts.retrying) {
+        return [h("p", {}, "No messages are visible, but some are waiting for a retry."), h("p", {}, retriesLink(this.page.queue.queue))]
+      }
       return [h("p", {}, NO_MESSAGES[only || state]), state === "visible" && button("Send a test message", () => sendMessage(this.page), "")]
     }
     return [

@@ -3,7 +3,7 @@
 
 const NO_FILTER = { state: "visible", only: "", search: "", reason: "", since: "", until: "", order: "", message: "" }
 const STATES = [["visible", "Visible"], ["inFlight", "In flight"], ["delayed", "Delayed"]]
-const IN_FLIGHT_PARTS = [["", "All"], ["running", "Running"], ["waiting", "Waiting for retry"]]
+const IN_FLIGHT_PARTS = [["", "All"], ["running", "Running"], ["waiting", "Retrying"]]
 
 /** @typedef {typeof NO_FILTER} Filter */
 

@@ -12,6 +12,7 @@ async function queuePage(id) {
   const subscription = subscriptionCard(page)
   const settings = h("div", {})
   const deadLetters = deadLetterNote(page)
+  const retrying = retryingNote(page, messages)
   const status = queueStatus(page, (now) => see(now))
   const chartsLast = queue.counts.deadLetterSource > 0 || location.hash.includes("?")
   const overview = h("section", { class: "card", "aria-label": "Counts" })
@@ -34,7 +35,7 @@ async function queuePage(id) {
       h("div", { class: "row", role: "group", "aria-label": "Actions" },
         triage, send, status.toggle, button("Redrive…", () => redrive(page)),
         button("Purge…", () => purge(page), "danger"), button("Delete…", () => deleteQueue(page.queue), "danger"))),
-    h("div", { class: "stack" }, overview, deadLetters.node, status.schedules, !chartsLast && charts.node, messages.reasons.node,
+    h("div", { class: "stack" }, overview, retrying.node, deadLetters.node, status.schedules, !chartsLast && charts.node, messages.reasons.node,
       h("div", { class: "halves" }, messages.node, h("div", { class: "stack" }, subscription, settings)),
       chartsLast && charts.node))
 
@@ -48,6 +49,7 @@ async function queuePage(id) {
     }
     page.queue = now
     status.update()
+    retrying.update()
     deadLetters.update()
   }
   see(queue)
@@ -66,6 +68,29 @@ function startTriage(messages) {
   heading.tabIndex = -1
   heading.focus({ preventScroll: true })
   target.scrollIntoView()
+}
+
+/**
+ * Links to a queue's waiting retries while there are any.
+ * @param {QueuePage} page
+ * @param {MessagesCard} messages
+ */
+function retryingNote(page, messages) {
+  const text = h("span", {})
+  const link = retriesLink(page.queue.queue, {
+    // A link to the current address does not reload the page.
+    onclick: () => link.getAttribute("href") === location.hash && messages.load().then(() => startTriage(messages)),
+  })
+  const node = h("p", { class: "note warn retrying", hidden: true }, text, " ", link)
+
+  function update() {
+    const { retrying = 0 } = page.queue.counts
+    text.textContent = retryingText(retrying)
+    if (node.hidden === (retrying === 0)) return
+    node.hidden = retrying === 0
+    messages.drawEmptyState()
+  }
+  return { node, update }
 }
 
 /**
@@ -92,16 +117,18 @@ function deadLetterNote(page) {
 const memoryTile = (counts) => tile("Memory", bytes(counts.approximateBytes), "Approximate memory in Redis")
 
 function tiles(queue) {
-  const { visible, inFlight, delayed, oldestMessageAgeSeconds: age, approximateDiskBytes: disk } = queue.counts
+  const counts = withRunning(queue.counts)
+  const { visible, inFlight, oldestMessageAgeSeconds: age, approximateDiskBytes: disk } = counts
   const t = queue.totals
   return [
-    h("dl", { class: `tiles ${disk ? "sixths" : "fifths"}` }, tile("Visible", count(visible)), tile("In flight", count(inFlight)),
-      tile("Delayed", count(delayed)), tile("Oldest message age", age || visible + inFlight ? duration(age) : "–", `${count(age)} seconds`),
+    h("dl", { class: "tiles one-row" }, queueCounts(counts).map(([label, name]) => tile(label, count(counts[name]))),
+      tile("Oldest message age", age || visible + inFlight ? duration(age) : "–", `${count(age)} seconds`),
       memoryTile(queue.counts), disk > 0 && tile("Disk", bytes(disk), "Approximate size of the queue's backlog files")),
     queue.counts.deadLetterSource > 0 && visible > 0 && h("p", { class: "totals expiry" },
       `Dead letters are deleted ${duration(queue.retentionSeconds)} after they arrive. ${oldestExpiry(queue)}`),
     t && h("p", { class: "totals" }, `Since creation or last purge: ${count(t.sent)} sent, ${count(t.acknowledged)} acknowledged, `
-      + `${count(t.expired)} expired, ${count(t.deadLettered)} dead-lettered`),
+      + `${count(t.expired)} expired, ${count(t.deadLettered)} dead-lettered`
+      + (t.failedAttempts === undefined ? "" : `, ${plural(t.failedAttempts, "failed attempt")}`)),
   ].filter(Boolean)
 }
 

@@ -121,7 +121,8 @@ class QueueCharts {
     try {
       /** @type {{ points: ({ at: string } & Record<string, number>)[] }} */
       const { points } = await get(`${queueAt(this.queueId)}/history?range=${range}`, { has: "points" })
-      this.stored[range] = points.map((point) => ({ at: Date.parse(point.at), counts: point }))
+      // During an upgrade, the points can come from an older node than the counts.
+      this.stored[range] = points.map(({ at, ...counts }) => ({ at: Date.parse(at), counts: withRunning({ retrying: 0, failedAttempts: 0, ...counts }) }))
       this.failure = ""
     } catch (error) {
       // An older node has no such route. If other nodes have answered, they will again.
@@ -152,11 +153,11 @@ class QueueCharts {
     const { counts } = samples[samples.length - 1]
     const latest = this.stored["3h"]?.filter((point) => Date.now() - point.at <= 2 * RANGES["3h"].step).pop()
 
-    const rateLines = [["in", "sent"], ["out", "acknowledged"]].map(([kind, total]) => {
+    const rateLines = rateSeries(samples).map(([kind, text, total]) => {
       const present = recent(samples, total) ?? (latest ? latest.counts[total] / 60 : null)
-      return [kind, total, storedLine(points, range.step, (point) => point.counts[total] * 1000 / range.step, present), rate(present)]
+      return [kind, text, storedLine(points, range.step, (point) => point.counts[total] * 1000 / range.step, present), rate(present)]
     })
-    const depthLines = DEPTHS.map(([kind, text, state]) =>
+    const depthLines = depthSeries(samples).map(([kind, text, state]) =>
       [kind, text, storedLine(points, range.step, (point) => point.counts[state], counts[state]), count(counts[state])])
 
     return [chart("Rates", rateLines, rate, range), chart("Backlog", depthLines, count, range)]

@@ -23,7 +23,7 @@ import { moves } from "./dashboard/moves.mjs"
 import { policies } from "./dashboard/policies.mjs"
 import { pushes } from "./dashboard/pushes.mjs"
 import { inFlightLimit, pause, queuePolicy, schedules } from "./dashboard/queue_status.mjs"
-import { twoCauses, waiting } from "./dashboard/retries.mjs"
+import { allFailed, retriesOnOlderNode, twoCauses, waiting } from "./dashboard/retries.mjs"
 import { kinds, names, prefix, rights } from "./dashboard/rights.mjs"
 import { replay } from "./dashboard/replay.mjs"
 import { sampling } from "./dashboard/sampling.mjs"
@@ -40,7 +40,7 @@ await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
   const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, sampling, sqs, deduplication, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large, scheduled,
-    twoCauses, waiting, queuePolicy, pause, inFlightLimit, fairGroups, schedules, replay, backlog, history })
+    twoCauses, waiting, allFailed, retriesOnOlderNode, queuePolicy, pause, inFlightLimit, fairGroups, schedules, replay, backlog, history })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

@@ -10,6 +10,7 @@ function fixture(stepSeconds, missing) {
   const end = Date.now() - 1000
   return { stepSeconds, points: points.map(({ age, visible }) => ({
     at: new Date(end - age * stepSeconds * 1000).toISOString(), sent: 6, acknowledged: 12, deadLettered: 0, visible, inFlight: 0, delayed: 0,
+    ...(age === 8 && { inFlight: 150, retrying: 100, failedAttempts: stepSeconds / 2 }),
   })) }
 }
 
@@ -34,6 +35,10 @@ export async function history(t) {
   await forecast.getByText("shrinking").waitFor()
   t.is(await forecast.textContent(), "The backlog is shrinking by 0.1/s. At this rate, it will be empty in about 10 min.", "the forecast on opening")
   t.is(await segments(backlogChart(page, "3 hours")), 2, "the chart opens filled, and keeps its gap")
+  const peak = async (chart, kind) => 100 - Math.min(...(await chart.locator(`path.${kind}`).getAttribute("d")).match(/(?<= )[\d.]+/g))
+  const [backlog, rates] = [backlogChart(page, "3 hours"), page.getByRole("img", { name: "Rates, last 3 hours;" })]
+  t.is([await peak(backlog, "out"), await peak(backlog, "failed"), await peak(rates, "failed")], [25, 50, 50],
+    "50 running and 100 retrying messages on a scale of 200, and 0.5 failed attempts per second on a scale of 1")
   await t.check(page, "phone", "history")
 
   await within(page, "Charts").getByText("7 days", { exact: true }).click()

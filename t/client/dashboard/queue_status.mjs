@@ -57,24 +57,29 @@ export async function pause(t) {
 }
 
 export async function inFlightLimit(t) {
-  const inFlight = { "fifo-below": 19999, "fifo-full": 20000, "standard-below": 119999, "standard-full": 120000 }
-  for (const name of Object.keys(inFlight)) await t.api("POST", "/queues", { name, kind: name.split("-")[0] })
+  const counts = {
+    "fifo-below": { inFlight: 19999 }, "fifo-full": { inFlight: 20000 }, "fifo-older-node": { inFlight: 20000, retrying: undefined },
+    "standard-below": { inFlight: 119999 }, "standard-full": { inFlight: 120000 }, "standard-retrying": { inFlight: 120000, retrying: 1 },
+    "standard-too-many-retries": { inFlight: 1120000, retrying: 1120000 },
+  }
+  for (const name of Object.keys(counts)) await t.api("POST", "/queues", { name, kind: name.split("-")[0] })
   const page = await t.open()
 
   // Filling the queues would take too long, so their counts are edited.
   await page.route(/\/queues(\?.*view=full|\/[\w-]+)$/, async (route) => {
     const json = await t.ask("GET", route.request().url().slice(process.env.URL.length))
-    for (const queue of json.queues ?? [json]) queue.counts.inFlight = inFlight[queue.name]
+    for (const queue of json.queues ?? [json]) Object.assign(queue.counts, counts[queue.name])
     await route.fulfill({ json })
   })
   await t.visit(page)
   await t.login(page)
-  const links = within(page, "Needs attention").getByRole("link")
+  const links = within(page, "Needs attention").getByRole("row", { name: "In-flight limit" }).getByRole("link")
   await links.first().waitFor()
-  t.is(await links.allTextContents(), ["fifo-full", "standard-full"], "a queue at its kind's in-flight limit needs attention")
+  t.is(await links.allTextContents(), ["fifo-full", "fifo-older-node", "standard-full", "standard-too-many-retries"],
+    "a queue at its kind's in-flight limit needs attention")
   await page.getByRole("rowheader", { name: /standard-full ?In-flight limit/ }).waitFor()
   await links.first().click()
-  await within(page, "Counts").getByText("until fewer than 20,000 are in flight").waitFor()
+  await within(page, "Counts").getByText("until fewer than 20,000 are running.").waitFor()
 }
 
 // dashboard.t declares the queue and its schedules.

@@ -66,7 +66,7 @@ export async function twoCauses(t) {
   const page = await t.inside("#/queues/jobs")
   page.setDefaultTimeout(240000)
   await choose(page, "In flight")
-  await page.getByText(`Waiting for retry (${WAITING.toLocaleString("en")})`).waitFor()
+  await page.getByText(`Retrying (${WAITING.toLocaleString("en")})`).waitFor()
   const reasons = within(page, "Failure reasons")
   t.is([await reasons.getByRole("rowheader").allTextContents(), await reasons.locator("[data-label=Messages]").allTextContents()],
     [["worker: card declined", "worker: mailbox * is full"], [charges.length.toLocaleString("en"), "250"]], "both causes are shown")
@@ -83,6 +83,82 @@ export async function twoCauses(t) {
   await t.api("POST", "/queues/jobs/purge", {})
 }
 
+const tileTexts = (page) => page.locator(".tiles > div").evaluateAll((tiles) => tiles.slice(0, -2).map((tile) => tile.innerText.replace("\n", " ")))
+const cellTexts = (row) => row.locator("td.n").evaluateAll((cells) => cells.slice(0, -2).map((cell) => `${cell.dataset.label} ${cell.textContent}`))
+const listedRow = (page) => page.getByRole("table", { name: /^Queues with/ }).getByRole("row", { name: /^jobs/ })
+
+export async function allFailed(t) {
+  await t.api("POST", "/queues", { name: "jobs", retryPolicy: { delaysSeconds: [HOUR] } })
+  await t.api("POST", "/queues", { name: "idle" })
+  const page = await t.inside("#/queues/jobs")
+  const messages = within(page, "Messages")
+  await messages.getByText("No visible messages.").waitFor()
+  await send(t, range("charge", 300))
+  await work(t, (body) => `card ${body} declined`)
+  await t.until(page, page.getByText("300 messages are waiting for a retry."))
+  t.is(await messages.locator(".empty p").allTextContents(), ["No messages are visible, but some are waiting for a retry.", "Show failure reasons"],
+    "an open page stops looking empty when all jobs have failed")
+
+  await send(t, range("slow", 2))
+  await work(t)
+  await page.reload()
+  await messages.getByRole("link", { name: "Show failure reasons" }).waitFor()
+  const counts = ["Visible 0", "Running 2", "Retrying 300", "Delayed 0"]
+  t.is(await tileTexts(page), counts, "the page separates running from retrying")
+  await page.getByText("0 dead-lettered, 300 failed attempts").waitFor()
+  await page.getByRole("img", { name: "now visible 0, running 2, retrying 300, delayed 0" }).waitFor()
+  await checkViews(t, page, "queue")
+
+  const leadsToReasons = async (link, what) => {
+    await link.click()
+    await page.getByText("Retrying (300)").waitFor()
+    const failures = await page.locator(".message .failure").allTextContents()
+    t.is([await within(page, "Failure reasons").getByRole("rowheader").allTextContents(), failures.filter((text) => /declined.*Next attempt/.test(text)).length],
+      [["worker: card * declined"], 10], `${what} leads to the reasons and the retrying messages`)
+  }
+  await leadsToReasons(page.locator(".note.retrying a"), "the queue's page")
+  await checkViews(t, page, "reasons")
+  await page.locator(".note.retrying a").click()
+  await page.locator("h2:focus", { hasText: "Failure reasons" }).waitFor()
+
+  await t.visit(page, "#/")
+  const problem = within(page, "Needs attention").getByRole("row", { name: "jobs Retrying 300 messages are waiting for a retry." })
+  await leadsToReasons(problem.getByRole("link", { name: "Show failure reasons" }), "Needs attention")
+
+  await t.visit(page, "#/")
+  const link = listedRow(page).getByRole("link", { name: "300" })
+  await link.waitFor()
+  t.is(await cellTexts(listedRow(page)), counts, "the list separates them too")
+  await checkViews(t, page, "list")
+  await link.focus()
+  await send(t, ["new"])
+  await t.until(page, listedRow(page).locator("[data-label=Visible]", { hasText: "1" }))
+  await leadsToReasons(page.locator("a:focus"), "the list's link, which keeps the focus,")
+}
+
+// The responses lose the fields that an older node does not return.
+
+export async function retriesOnOlderNode(t) {
+  await t.api("POST", "/queues", { name: "jobs" })
+  await send(t, range("charge", 3))
+  await work(t, () => "card declined")
+  const page = await t.open()
+  await page.route(/\/queues(\?.*view=full|\/[\w-]+)$/, async (route) => {
+    const json = await t.ask("GET", route.request().url().slice(process.env.URL.length))
+    await route.fulfill({ body: JSON.stringify(json, (name, value) => (["retrying", "failedAttempts"].includes(name) ? undefined : value)) })
+  })
+  await t.visit(page)
+  await t.login(page)
+
+  const counts = ["Visible 0", "In flight 3", "Delayed 0"]
+  await listedRow(page).locator(".spark").waitFor()
+  t.is(await cellTexts(listedRow(page)), counts, "the list shows the messages in flight")
+  await listedRow(page).getByRole("link").click()
+  await page.getByRole("img", { name: "now visible 0, in flight 3, delayed 0" }).waitFor()
+  t.is(await tileTexts(page), counts, "so does the queue's page")
+  t.is((await page.locator("main").innerText()).match(/failed attempt|retrying|NaN|undefined/gi), null, "it claims nothing about failures")
+}
+
 export async function waiting(t) {
   const trace = `Traceback <b>\u202e\n${'  File "/srv/app/worker.py", in handle\n'.repeat(20)}KeyError`
   await t.api("POST", "/queues", { name: "jobs" })
@@ -97,7 +173,7 @@ export async function waiting(t) {
   const page = await t.inside("#/queues/jobs?state=inFlight&only=waiting")
   const rows = page.locator(".message")
   const listed = await peekAll(t, "jobs", "inFlight")
-  await page.getByText("Waiting for retry (5)").waitFor()
+  await page.getByText("Retrying (5)").waitFor()
   t.is(await rows.locator(".failure time").evaluateAll((times) => times.map((time) => time.dateTime)),
     listed.slice(0, 5).map(({ nextAttemptAt }) => nextAttemptAt), "each waiting message shows its next attempt")
   t.is([await rows.getByText("Traceback <b>\\u202e").count(), await page.locator("main b").count()], [1, 0], "and its last failure, as text")

@@ -167,7 +167,7 @@ export async function attention(t) {
   await t.api("POST", "/queues", { name: "reports" })
   await t.api("POST", "/queues/reports/messages", { body: "x" })
   const page = await t.inside()
-  await page.getByText("No failing subscriptions, dead letters or old backlogs").waitFor()
+  await page.getByText("No failing subscriptions, waiting retries, dead letters or old backlogs").waitFor()
 
   const endpoint = Object.assign(await t.endpoint(), { status: 500, body: () => "no database" })
   await t.pubsub("PUT", "/topics/events", {})
