@@ -83,7 +83,8 @@ export async function twoCauses(t) {
   await t.api("POST", "/queues/jobs/purge", {})
 }
 
-const tileTexts = (page) => page.locator(".tiles > div").evaluateAll((tiles) => tiles.slice(0, -2).map((tile) => tile.innerText.replace("\n", " ")))
+const tileTexts = (page) => page.locator(".tiles > div")
+  .evaluateAll((tiles) => tiles.slice(0, -2).map((tile) => `${tile.firstChild.textContent} ${tile.lastChild.textContent}`))
 const cellTexts = (row) => row.locator("td.n").evaluateAll((cells) => cells.slice(0, -2).map((cell) => `${cell.dataset.label} ${cell.textContent}`))
 const listedRow = (page) => page.getByRole("table", { name: /^Queues with/ }).getByRole("row", { name: /^jobs/ })
 
