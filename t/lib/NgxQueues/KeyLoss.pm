@@ -23,7 +23,7 @@ our @EXPORT_OK = qw(each_lost_key snapshot);
 
 # Returns { key => serialized value } for the keys that match a Redis pattern.
 
-sub snapshot {
+sub _dumps {
     my ($redis, $pattern) = @_;
     my %values;
 
@@ -35,6 +35,22 @@ sub snapshot {
     return \%values;
 }
 
+# The same for comparisons.  A large hash's dump can change its field order after a
+# mere read, so a hash is given by its contents.
+
+sub snapshot {
+    my ($redis, $pattern) = @_;
+    my $values = _dumps($redis, $pattern);
+
+    for my $key (grep { $redis->call('TYPE', $_) eq 'hash' } keys %$values) {
+        my %fields = @{ $redis->call('HGETALL', $key) };
+
+        $values->{$key} = join "\0", map { ($_, $fields{$_}) } sort keys %fields;
+    }
+
+    return $values;
+}
+
 sub each_lost_key {
     my (%case) = @_;
     my $redis = $case{redis};
@@ -43,7 +59,7 @@ sub each_lost_key {
     $case{build}->();
 
     my $built = $case{clock} && $case{clock}->now;
-    my $values = snapshot($redis);
+    my $values = _dumps($redis);
     my %ttl = map { $_ => $redis->call('PTTL', $_) } keys %$values;
     my @keys = grep { !$case{keys} || $_ =~ $case{keys} } sort keys %$values;
 
