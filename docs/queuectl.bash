@@ -8,7 +8,7 @@ _queuectl_flags() {
                  --max-message-bytes --max-backlog --deduplication-window
                  --content-based-deduplication --fair-groups
                  --max-in-flight-per-group
-                 --dead-letter-queue --max-receive-count --retry'
+                 --dead-letter-queue --max-receive-count --on-expiry --retry'
     local sub='--ack-deadline --retention --retain-acked --expiration
                --no-expiration --exactly-once --dead-letter-topic
                --max-delivery-attempts --min-backoff --max-backoff --label'
@@ -148,6 +148,8 @@ _queuectl_value() {
             echo batch raw ;;
         --color)
             echo auto always never ;;
+        --on-expiry)
+            echo dead-letter delete ;;
         --content-based-deduplication|--dead-letters|--encryption|\
         --retain-acked|--exactly-once|--fair-groups)
             echo on off ;;

@@ -710,6 +710,12 @@ components:
           properties:
             deadLetterQueueId: {$ref: '#/components/schemas/QueueReference'}
             maxReceiveCount: {type: integer, minimum: 1, maximum: 1000}
+            onExpiry:
+              type: string
+              enum: [deadLetter, delete]
+              description: >-
+                What happens to an expired message. Returned only if set; a policy without it unsets it.
+                Unset means deadLetter if the queue or its subscription has a retry policy
         retryPolicy:
           type: [object, 'null']
           description: Delays before a message is redelivered. An update replaces the whole policy; null removes it
@@ -731,13 +737,14 @@ components:
       description: Get adds counts, totals and schedules. List with view=full adds counts, totals and subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
                  maxMessageBytes, maxBacklog, deduplicationWindowSeconds, contentBasedDeduplication,
-                 fairGroups, maxInFlightPerGroup, redrivePolicy, retryPolicy, state, createdAt, updatedAt]
+                 fairGroups, maxInFlightPerGroup, redrivePolicy, deadLettersOnExpiry, retryPolicy, state, createdAt, updatedAt]
       properties:
         queueId: {$ref: '#/components/schemas/Uuid'}
         queue: {$ref: '#/components/schemas/QueueShortId'}
         name: {type: string}
         kind: {type: string, enum: [standard, fifo]}
         state: {type: string, enum: [active, paused]}
+        deadLettersOnExpiry: {type: boolean, readOnly: true, description: Whether expired messages move to the dead-letter queue}
         warning: {type: string, description: Present if messages expire before their last retry}
         createdAt: {$ref: '#/components/schemas/Timestamp'}
         updatedAt: {$ref: '#/components/schemas/Timestamp'}

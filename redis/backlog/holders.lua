@@ -30,7 +30,8 @@ end
 
 
 -- The scores of x are lower bounds, so those up to the holder's end are corrected
--- until one is exact.
+-- until one is exact.  It expires nothing: a dead letter would add a holder to the
+-- folder record that the caller has read and is about to write.
 local function check_fifo(queue, holder, now)
     if call('HLEN', queue.u) == 0 then
         return Holders.ENDED
@@ -56,7 +57,7 @@ local function check_fifo(queue, holder, now)
 
         local change = Fifo.open_fifo(queue, now)
 
-        FifoDue.look_at_age(change, name, now - queue.ret, 10)
+        FifoDue.look_at_age(change, name, 0, 10)
         Fifo.close_fifo(change)
 
         if call('ZSCORE', queue.x, name) == score then

@@ -8,6 +8,7 @@ local Dead, Hooks = require('queue.dead'), require('queue.hooks')
 local Reason, Repair = require('queue.reason'), require('queue.repair')
 local History, Entry = require('queue.sqs_history'), require('queue.entry')
 local Waits = require('retries.waits')
+local Expiry = require('queue.expiry')
 local call, match, sub = redis.call, string.match, string.sub
 local concat, table_insert = table.concat, table.insert
 local table_remove, min = table.remove, math.min
@@ -31,7 +32,9 @@ local function bury(c, to, g, entries)
 
         Context.spend(value and #value or 0)
 
-        if value and Fifo.head(value) > c.now - p.ret then
+        if value and (Fifo.head(value) > c.now - p.ret
+                      or Expiry.keeps(p, (select(5, Fifo.head(value)))))
+        then
             local m = FifoDue.moved(p, g, value, Reason.dead_letter_reason(
                 p, entries[n].token, entries[n].last, #value))
 
@@ -195,7 +198,8 @@ function FifoDue.first_of(p, g)
 end
 
 
--- When the first message of a group was sent; nothing where it is not there.
+-- When a message was sent, the end of its delay, and its value; nothing where it
+-- is not there.
 function FifoDue.age(p, g, seq)
     local value = Fifo.read_message(p, g, seq)
 
@@ -203,30 +207,65 @@ function FifoDue.age(p, g, seq)
 
     if value then
         local ms, _, due = Fifo.head(value)
-        return ms, due
+        return ms, due, value
     end
+end
+
+
+-- Returns the dead-letter queue if expired messages go there, and the cutoff, which
+-- is 0 if that queue is damaged.
+local function expiry_target(change, cutoff)
+    if change.moves_expired == nil then
+        change.moves_expired = Expiry.applies(change.p) or false
+        change.target = change.moves_expired and Expiry.target(change.p)
+        change.is_suspended = change.moves_expired and not change.target
+    end
+
+    return change.target, change.is_suspended and 0 or cutoff
+end
+
+
+-- An expired message as a dead letter.  entry is its delivery, if it has one.
+local function expired_letter(queue, target, group, field, value, entry)
+    local suffix, reason = Expiry.describe(queue, entry, Fifo.head(value), #value)
+    local message = FifoDue.moved(queue, group, value, reason)
+
+    if entry and History.is_marked(entry.first) then
+        History.record_dead_letter(queue, field, target)
+    end
+
+    message.origin = message.origin .. suffix
+
+    return message
 end
 
 
 -- Removes messages that were sent at the moment cutoff or before from the front
 -- of a group that is in no batch, one at least.  Returns how many these were.
-local function trim(c, g, cutoff, limit)
+-- With a target, they become its dead letters, if the call has room for them.
+local function trim(c, g, cutoff, limit, target)
     local p, n = c.p, 0
-    local gone, late = {}, {}
+    local gone, late, letters = {}, {}, {}
     local list = g.received and Fifo.received(p, g.gid) or {}
 
     while n < limit and (n == 0 or not Context.spent())
           and (list[1] or g.h <= g.t)
     do
         local seq = list[1] and list[1].seq or g.h
-        local ms, due = FifoDue.age(p, g, seq)
+        local ms, due, value = FifoDue.age(p, g, seq)
 
-        if ms and ms > cutoff then
+        if ms and (ms > cutoff or target and Expiry.room() == 0) then
             break
         end
 
         n = n + 1
         gone[#gone + 1] = Fifo.field(g, seq)
+
+        if target and ms and not Expiry.is_dead_letter((select(5, Fifo.head(value))))
+        then
+            letters[#letters + 1] = expired_letter(p, target, g, gone[#gone], value,
+                                                   list[1])
+        end
 
         if due then
             late[#late + 1] = gone[#gone] .. ':' .. g.name
@@ -240,11 +279,16 @@ local function trim(c, g, cutoff, limit)
         end
     end
 
+    if letters[1] then
+        FifoDue.append_moved(target, letters)
+        Fifo.lose_fifo(c, 'dl', #letters)
+    end
+
     if gone[1] then
         local removed = call('HDEL', p.u, unpack(gone))
 
         c.n = c.n - removed
-        Fifo.lose_fifo(c, 'ex', removed)
+        Fifo.lose_fifo(c, 'ex', removed - #letters)
     end
 
     Lib.call_with('ZREM', p.y, late)
@@ -292,13 +336,14 @@ function FifoDue.sweep_fifo(c, limit)
     local cutoff = c.now - p.ret
     local last = call('HGET', p.hot, 'last')
 
-    if last and tonumber(match(last, '^%d+')) <= cutoff then
+    if last and tonumber(match(last, '^%d+')) <= cutoff and not Expiry.applies(p)
+    then
         call('UNLINK', Waits.key(p), unpack(p.keys))
         c.n, c.nb, c.nf = -call('HGET', p.hot, 'n'), -c.had_nb, -c.had_nf
         Fifo.lose_fifo(c, 'ex', -c.n)
     end
 
-    while left == limit or (left > 0 and not Context.spent()) do
+    while left == limit or (left > 0 and not Context.spent() and Expiry.room() > 0) do
         local name, score = unpack(call('ZRANGE', p.x, '0', '0', 'WITHSCORES'))
 
         if not name or tonumber(score) > cutoff then
@@ -308,6 +353,11 @@ function FifoDue.sweep_fifo(c, limit)
         end
 
         left = left - FifoDue.look_at_age(c, name, cutoff, left)
+
+        if c.is_suspended then
+            call('HSET', p.hot, 'hx', Lib.text(c.now + Expiry.SUSPENSION))
+            return true
+        end
     end
 
     return false
@@ -330,7 +380,11 @@ function FifoDue.look_at_age(c, name, cutoff, limit)
         return 1
     end
 
-    local ms = FifoDue.age(p, g, FifoDue.first_of(p, g))
+    local ms, target = FifoDue.age(p, g, FifoDue.first_of(p, g)), nil
+
+    if cutoff > 0 and (ms or 0) <= cutoff then
+        target, cutoff = expiry_target(c, cutoff)
+    end
 
     if not ms or ms <= cutoff then
         local some, out = FifoDue.out_of_batches(c, g, limit)
@@ -338,7 +392,7 @@ function FifoDue.look_at_age(c, name, cutoff, limit)
         n = some
 
         if out and n < limit then
-            n = n + trim(c, Fifo.read_group(p, name), cutoff, limit - n)
+            n = n + trim(c, Fifo.read_group(p, name), cutoff, limit - n, target)
         end
 
         g = Fifo.read_group(p, name)

@@ -21,6 +21,7 @@ function Context.reset()
     Context.repaired = false    -- the call has already tried a repair
     Context.limit = false       -- see lib/quota.lua
     Context.room = false        -- see lib/growth.lua
+    Context.expiry_moves = 0    -- see queue/expiry.lua
     Context.has_packed = false  -- it has opened a queue with packed messages
     Context.fifo_waits = false  -- see fifo/fifo.lua
     Context.receive_mark = ''   -- see queue/sqs_history.lua

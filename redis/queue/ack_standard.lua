@@ -17,6 +17,7 @@ local Limits, Receipt = require('queue.limits'), require('queue.receipt')
 local Groups, Entry = require('groups.groups'), require('queue.entry')
 local TokenField = require('queue.token_field')
 local Waits = require('retries.waits')
+local Expiry = require('queue.expiry')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local byte, find, match = string.byte, string.find, string.match
 local sub, concat, table_insert = string.sub, table.concat, table.insert
@@ -30,14 +31,14 @@ local function first_id(ids)
 end
 
 
-local function is_expired(id, cutoff)
-    return cutoff and Lib.sent(id) <= cutoff
+local function is_expired(queue, id, cutoff)
+    return cutoff and Lib.sent(id) <= cutoff and not Expiry.is_suspended(queue)
 end
 
 
 -- If the receipts name consecutive messages of a batch in order, returns
 -- the record without them.
-local function cut_range(removal, record, receipts, cutoff, results)
+local function cut_range(queue, removal, record, receipts, cutoff, results)
     local ids = receipts[1].text
 
     if receipts[2] then
@@ -53,7 +54,7 @@ local function cut_range(removal, record, receipts, cutoff, results)
     local from, to = find(record, ids, 2, true)
 
     if not from or byte(record, from - 1) ~= 32
-        or (byte(record, to + 1) or 32) ~= 32 or is_expired(ids, cutoff)
+        or (byte(record, to + 1) or 32) ~= 32 or is_expired(queue, ids, cutoff)
     then
         return
     end
@@ -71,7 +72,7 @@ end
 
 
 -- Returns the record without the messages that the receipts name.
-local function cut_ids(removal, record, receipts, cutoff, results)
+local function cut_ids(queue, removal, record, receipts, cutoff, results)
     local position_of, words = {}, Receipt.ids_of(record)
     local kept, removed = { words[1] }, {}
 
@@ -84,7 +85,7 @@ local function cut_ids(removal, record, receipts, cutoff, results)
     for index = 2, #words do
         local id = words[index]
 
-        if position_of[id] and not is_expired(id, cutoff) then
+        if position_of[id] and not is_expired(queue, id, cutoff) then
             results[position_of[id]], removed[#removed + 1] = '1', id
         else
             kept[#kept + 1] = id
@@ -131,8 +132,8 @@ local function find_batched(queue, removal, receipts, cutoff, results)
         local token = tokens[index]
         local record, list = records[index], receipts_of[token]
         local rest = record
-                     and (cut_range(removal, record, list, cutoff, results)
-                          or cut_ids(removal, record, list, cutoff, results))
+                     and (cut_range(queue, removal, record, list, cutoff, results)
+                          or cut_ids(queue, removal, record, list, cutoff, results))
 
         if rest and not find(rest, ' ', 1, true) then
             table_insert(removal.finished, token)
@@ -169,7 +170,7 @@ local function find_singles(queue, removal, receipts, cutoff, results)
         local id = ids[index]
 
         if TokenField.record_has_token(deliveries[index], tokens[index])
-            and not seen[id] and not is_expired(id, cutoff)
+            and not seen[id] and not is_expired(queue, id, cutoff)
         then
             local _, entry_id = Entry.locate(queue, id)
 

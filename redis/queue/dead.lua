@@ -14,7 +14,7 @@ local Message, Reason = require('queue.message'), require('queue.reason')
 local Records, Append = require('queue.records'), require('queue.append')
 local History, Entry = require('queue.sqs_history'), require('queue.entry')
 local TokenField, Totals = require('queue.token_field'), require('queue.totals')
-local StoredReply = require('replies.stored')
+local StoredReply, Expiry = require('replies.stored'), require('queue.expiry')
 local call, match, concat = redis.call, string.match, table.concat
 
 -- What is visible again on a queue with a dead-letter queue has the moment
@@ -76,7 +76,7 @@ end
 
 -- Moves messages of a standard queue, none of which is in a batch, to another:
 -- one at least, and more unless the call has done enough; what outlived its
--- retention is removed.
+-- retention is removed, unless the queue dead-letters at expiry.
 -- way is which way they go (redis/queue/totals.lua).  For dead letters,
 -- note(id, size) returns the origin's suffix, the reason and whether SQS
 -- received it last.
@@ -94,8 +94,9 @@ function Dead.move(p, to, ids, now, way, note)
         n = i
         Context.spend(Entry.size(entry))
 
-        if entry and Lib.sent(id) > now - p.ret then
-            local fields = Lib.by_name(entry[2])
+        local fields = entry and Lib.by_name(entry[2])
+
+        if entry and (Lib.sent(id) > now - p.ret or Expiry.keeps(p, fields.o)) then
             local suffix, reason, via_sqs = '', nil, false
 
             if note then

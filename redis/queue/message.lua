@@ -6,6 +6,7 @@ local Project, Batch = require('lib.project'), require('queue.batch')
 local Limits, Totals = require('queue.limits'), require('queue.totals')
 local Groups = require('groups.groups')
 local Waits = require('retries.waits')
+local Expiry = require('queue.expiry')
 local call, min = redis.call, math.min
 
 
@@ -48,7 +49,8 @@ end
 -- the moment cutoff or before.  Returns how many may still be removed, and
 -- when the first message that stays was sent, if it came so far.  cur is set
 -- where some of them may be in batches: these are taken apart until none is,
--- the earliest to end first, which counts like removals.  gone.n counts them.
+-- the earliest to end first, which counts like removals.  gone.n counts the
+-- deleted ones; with gone.moves, they become dead letters instead.
 local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
     local first = true
 
@@ -66,13 +68,22 @@ local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
             stays = Lib.sent(id)
             if stays <= cutoff then
                 raw[i], ids[i], stays = id, prefix .. id, nil
-                Context.spend(#entries[i][2][2])
+
+                if not gone.moves then
+                    Context.spend(#entries[i][2][2])
+                end
             else
                 break
             end
         end
 
         if ids[1] then
+            local target = gone.moves and Expiry.target(p)
+
+            if gone.moves and not target then
+                return left, cutoff + Expiry.SUSPENSION
+            end
+
             while cur and hidden(p, ids, cur) do
                 local n = Batch.explode_ended(p, '+inf', 10)
 
@@ -86,7 +97,12 @@ local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
                 end
             end
 
-            gone.n = gone.n + Message.drop(p, stream, ids, raw)
+            if not target then
+                gone.n = gone.n + Message.drop(p, stream, ids, raw)
+            elseif Expiry.move(p, target, ids, cutoff + p.ret) < #ids then
+                return 0
+            end
+
             left = left - #ids
         end
 
@@ -112,14 +128,14 @@ end
 -- no such message is left; else hx stays, so that the next call goes on.
 function Message.sweep(p, now, limit)
     local cutoff = now - p.ret
-    local left, gone, a, b = limit, { n = 0 }, nil, nil
+    local left, gone, a, b = limit, { n = 0, moves = Expiry.applies(p) }, nil, nil
 
     Message.can_drop(p)
 
     local h = call('HMGET', p.hot, 'cur', 'nb')
     local batches = h[2] ~= '0'
 
-    if not batches and call('ZCARD', p.f) == 0 then
+    if not (batches or gone.moves) and call('ZCARD', p.f) == 0 then
         gone.n = call('XTRIM', p.m, 'MINID', '~', Lib.text(cutoff + 1), 'LIMIT',
                       '1000')
         left = left - gone.n

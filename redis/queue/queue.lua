@@ -12,6 +12,7 @@ local Delay, Arguments = require('queue.delay'), require('lib.arguments')
 local GroupRepair = require('groups.repair')
 local StoredReply = require('replies.stored')
 local Totals, Waits = require('queue.totals'), require('retries.waits')
+local Expiry = require('queue.expiry')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local find, match = string.find, string.match
 local sub, floor, max, min = string.sub, math.floor, math.max, math.min
@@ -39,7 +40,8 @@ function Queue.append_settings(reply, root, queue_id, settings)
                                     or (Records.load_settings(root, dlq)
                                         or {}).id)
 
-    return Settings.append(reply, queue_id, settings, dlq_uuid or '')
+    return Settings.append(reply, queue_id, settings, dlq_uuid or '',
+                           Expiry.has_push_policy(root, queue_id, settings))
 end
 
 

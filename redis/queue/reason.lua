@@ -16,7 +16,9 @@ local TIMED_OUT = 'visibility_timeout: The visibility timeout expired '
 local TOO_LATE = 'visibility_timeout: The message would have expired before its '
                  .. 'next attempt.'
 local UNKNOWN = 'worker: No reason was recorded.'
+local EXPIRED = 'expired: The retention ended.'
 local EARLIER = ' The last failure was '
+local LAST_ERROR = " The subscription's last error was "
 local ORIGIN_BYTES = 64             -- of a dead letter: see queue/dead.lua
 local KEEP = 86400                  -- seconds
 local KEY_OVERHEAD = 160            -- bytes of an expiring key, without its value
@@ -109,6 +111,24 @@ local function read_string(...)
 end
 
 
+-- Returns a field of the queue's push subscription, or false.
+local function read_subscription(plan, field)
+    local id = read_string('HGET', Keys.subscriptions(plan.root), plan.q)
+
+    return id and read_string('HGET', Keys.subscription(plan.root, id), field)
+end
+
+
+-- Returns a sentence with the subscription's last error, unless that happened
+-- before a time (seconds).
+local function last_error_since(plan, since)
+    local time, failure = match(read_subscription(plan, 'le') or '',
+                                '^(%d+) (%S+ %d+ .*)$')
+
+    return time and tonumber(time) >= since and LAST_ERROR .. describe(failure)
+end
+
+
 -- The reason of a delivery for which no worker reported one.
 local function find_reason(plan, field, received)
     local earlier = field.failure and EARLIER .. Reason.unpack(field.failure)
@@ -129,17 +149,7 @@ local function find_reason(plan, field, received)
     end
 
     -- The delivery may have failed before the redrive policy was set.
-    local id = read_string('HGET', Keys.subscriptions(plan.root), plan.q)
-    local last = id and read_string('HGET', Keys.subscription(plan.root, id),
-                                    'le')
-    local time, failure = match(last or '', '^(%d+) (%S+ %d+ .*)$')
-
-    if time and tonumber(time) >= floor(received / 1000) then
-        return TIMED_OUT .. " The subscription's last error was "
-               .. describe(failure)
-    end
-
-    return TIMED_OUT .. earlier
+    return TIMED_OUT .. (last_error_since(plan, floor(received / 1000)) or earlier)
 end
 
 
@@ -163,6 +173,28 @@ function Reason.dead_letter_reason(plan, token, received, size)
     then
         return reason
     end
+end
+
+
+-- Reason.dead_letter_reason() for an expired message, which was sent at sent (ms).
+-- An error from before the send counts if no delivery has succeeded since.
+function Reason.expiry_reason(plan, token, sent, size)
+    local failure = TokenField.parse(token).failure
+    local last_success = tonumber(read_subscription(plan, 'ls')) or 0
+    local last_error = last_error_since(plan, math.min(floor(sent / 1000), last_success))
+    local earlier = failure and EARLIER .. Reason.unpack(failure) or ''
+
+    -- A push failure is only a class and a status, which the error may repeat.
+    if failure and last_error then
+        earlier = find(last_error, LAST_ERROR .. Reason.unpack(failure), 1, true) and ''
+                  or earlier .. '.'
+    end
+
+    local reason = EXPIRED .. earlier .. (last_error or '')
+
+    Growth.add_required(plan.root, size, ORIGIN_BYTES)
+
+    return Growth.admit_detail(plan.root, #MEMBER + #reason) and reason or nil
 end
 
 

@@ -9,6 +9,7 @@ local Limits, Settings = require('queue.limits'), require('queue.settings')
 local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local Groups, Totals = require('groups.groups'), require('queue.totals')
 local Waits = require('retries.waits')
+local Expiry = require('queue.expiry')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local concat, min = table.concat, math.min
 
@@ -160,7 +161,7 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
         local state, g = states[i], singles[i].group
 
         if TokenField.record_has_token(state, g.token) and not seen[id]
-            and not (cutoff and Lib.sent(id) <= cutoff)
+            and not (cutoff and Lib.sent(id) <= cutoff and not Expiry.is_suspended(p))
         then
             local count, last = match(state, '^[^:]*:(%d+):%d+:(%d+)$')
             local moment = min(now + Retry.delay_of(p, g, tonumber(count)),

@@ -15,6 +15,7 @@ local Retry, Settings = require('queue.retry'), require('queue.settings')
 local State = require('queue.state')
 local RetryPolicy = require('retries.policy')
 local Waits = require('retries.waits')
+local Expiry = require('queue.expiry')
 local append_pair, call, match = Lib.append_pair, redis.call, string.match
 local concat, table_insert, min = table.concat, table.insert, math.min
 local find = string.find
@@ -54,6 +55,7 @@ local function catch_up(queue, state, receive)
 
     if receive.now >= expiry and not Message.sweep(queue, receive.now, STEP) then
         receive.cutoff = receive.now - queue.ret
+        receive.keeps_expired = Expiry.applies(queue)
     end
 
     if state.batched ~= 0 then
@@ -155,7 +157,10 @@ function ReceiveDue.select_message(queue, receive, id, delivery)
             Report.damage('messages of "' .. queue.name .. '" were lost')
         end
 
-        table_insert(receive.gone, id)
+        if live or not receive.keeps_expired then
+            table_insert(receive.gone, id)
+        end
+
         return false
     end
 

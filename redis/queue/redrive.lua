@@ -2,7 +2,7 @@
 
 local Redrive = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
-local Entry = require('queue.entry')
+local Entry, Expiry = require('queue.entry'), require('queue.expiry')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Count = require('lib.report'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
@@ -163,6 +163,10 @@ local function redrive_standard(v, p, dest, to_of, now)
     local more = Count.catch_up(p, now, v.limit)
     local from, text = dest and '-inf' or OTHERS, Lib.text(now)
     local parked = Groups.parked_score(Groups.NONE)
+
+    if more and Expiry.is_pending(p, now) then
+        return true
+    end
 
     -- what is delayed or waits in a group is no dead letter
     return (not dest and redrive_due(v, p, p.f, parked, parked, to_of, now))

@@ -6,6 +6,7 @@
 -- a rank, so it stays valid while messages are added and removed.
 
 local Scan = ...
+local Expiry = require('queue.expiry')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Limits, Entry = require('queue.limits'), require('queue.entry')
 local Fifo = require('fifo.fifo')
@@ -29,7 +30,7 @@ function Scan.open_scan(plan, label, cursor, limit)
                    reads = 0, bytes = 0, phase = 0, from = { phase = 0 },
                    words = {}, values = {}, retries = {} }
 
-    scan.cutoff = scan.now - plan.ret
+    scan.cutoff = Expiry.is_suspended(plan) and 0 or scan.now - plan.ret
 
     if cursor == '' then
         return scan

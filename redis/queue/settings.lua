@@ -61,7 +61,11 @@ local LIST = {
     -- the most messages in flight per group; 0: no limit
     { name = 'gl', option = 4, default = '0', pattern = '^[1-9]%d?%d?%d?%d?$',
       field = 'max_per_group', decode = tonumber },
+    { name = 'oe', default = '0', copy = true },    -- on expiry: see below
 }
+
+-- The values of oe.  It stays when the dead-letter queue is removed.
+local UNSET, DEAD_LETTER = '0', '1'                 -- 2: delete
 
 -- Older nodes replay every line of a stored reply, and expect this many.
 local STORED_LINES = 14
@@ -295,8 +299,17 @@ function Settings.retention_warning(delays, max_receives, retention)
 end
 
 
--- Appends Q, the settings with the UUID in place of dlq, and the warning.
-function Settings.append(reply, queue_id, record, dlq_uuid)
+-- Whether a queue dead-letters its expired messages.  has_push_policy: its push
+-- subscription has a retry policy.
+function Settings.dead_letters_on_expiry(record, has_push_policy)
+    return record.dlq ~= '' and (record.oe == DEAD_LETTER
+        or record.oe == UNSET and (record.rp ~= '' or has_push_policy)) or false
+end
+
+
+-- Appends Q, the settings with the UUID in place of dlq, 1 if the queue
+-- dead-letters at expiry, and the warning.
+function Settings.append(reply, queue_id, record, dlq_uuid, has_push_policy)
     reply[#reply + 1] = queue_id
 
     for _, setting in ipairs(COLUMNS) do
@@ -311,6 +324,8 @@ function Settings.append(reply, queue_id, record, dlq_uuid)
         reply[#reply + 1] = value
     end
 
+    reply[#reply + 1] = dlq_uuid ~= ''
+        and Settings.dead_letters_on_expiry(record, has_push_policy) and 1 or 0
     reply[#reply + 1] = Settings.retention_warning(
         record.rp, dlq_uuid ~= '' and tonumber(record.mrc) or 0,
         tonumber(record.ret) or 0)

@@ -44,6 +44,10 @@ async function queueFields(queue, deadLetterName = "") {
   const receives = field("redrivePolicy.maxReceiveCount", "Max receive count", {
     type: "number", value: String(queue?.redrivePolicy?.maxReceiveCount ?? 5), hint: "1 to 1,000.",
   })
+  const onExpiry = field("redrivePolicy.onExpiry", "On expiry", {
+    wide: true, value: queue?.redrivePolicy?.onExpiry ?? "", hint: "What happens to a message when its retention ends. Needs a dead-letter queue.",
+    options: [["", "Dead-letter if the queue or its subscription has a retry policy"], ["deadLetter", "Dead-letter"], ["delete", "Delete"]],
+  })
 
   const fifo = () => (queue ? queue.kind : kind.input.value) === "fifo"
   const deduplicates = () => fifo() || Number(windowField.input.value) > 0
@@ -61,7 +65,7 @@ async function queueFields(queue, deadLetterName = "") {
   return {
     nodes: [h("div", { class: "fields" }, name && name.node, kind && kind.node, Object.values(settings).map((f) => f.node), delays.node),
             h("fieldset", { class: "stack" }, h("legend", {}, "Dead letters"),
-              h("div", { class: "fields" }, dead.node, receives.node))],
+              h("div", { class: "fields" }, dead.node, receives.node, onExpiry.node))],
     values() {
       const values = queue ? {} : { name: name.text, kind: kind.input.value }
       for (const [id, , unit] of SETTINGS) {
@@ -73,7 +77,7 @@ async function queueFields(queue, deadLetterName = "") {
       if (delays.text !== (delaysText(queue?.retryPolicy) ?? "")) {
         values.retryPolicy = delays.text ? { delaysSeconds: readDelays(delays.text) } : null
       }
-      if (dead.text) values.redrivePolicy = { deadLetterQueueId: dead.text, maxReceiveCount: receives.number }
+      if (dead.text) values.redrivePolicy = { deadLetterQueueId: dead.text, maxReceiveCount: receives.number, onExpiry: onExpiry.input.value || undefined }
       else if (queue) values.redrivePolicy = null
       return values
     },
@@ -105,7 +109,8 @@ async function editQueue(queue, deadLetterName, done) {
       for (const [name, value] of Object.entries(values)) if (value === queue[name]) delete values[name]
       const policy = values.redrivePolicy
       if (policy === null && !queue.redrivePolicy) delete values.redrivePolicy
-      if (policy && policy.deadLetterQueueId === deadLetterName && policy.maxReceiveCount === queue.redrivePolicy?.maxReceiveCount) {
+      if (policy && policy.deadLetterQueueId === deadLetterName && policy.maxReceiveCount === queue.redrivePolicy?.maxReceiveCount
+        && policy.onExpiry === queue.redrivePolicy.onExpiry) {
         delete values.redrivePolicy
       }
       await call("PATCH", queueAt(queue.queue), values)

@@ -159,6 +159,7 @@ function settingsCard(page, done) {
       ["Dead letters", ...(q.redrivePolicy
         ? ["to ", dead, ` after ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]
         : ["off (messages are retried until they expire)"])],
+      q.redrivePolicy && ["On expiry", q.deadLettersOnExpiry ? "dead-letter" : "delete"],
       q.counts.deadLetterSource > 0 && ["Dead-letter queue for", sources],
       ["Created", moment(q.createdAt)],
       ["Updated", moment(q.updatedAt)]))

@@ -58,7 +58,8 @@ reports('retry=1h,2h retention=90m',
 # "paused" is a setting that has no name in nginx.conf.
 
 my $names = join ', ', 'fifo', map { "$_=" } (grep { $_ } map { $_->{conf} } settings()),
-    qw/dead_letter max_receives push push_timeout batch_size max_concurrency push_rate/;
+    qw/dead_letter max_receives on_expiry push push_timeout batch_size max_concurrency
+       push_rate/;
 
 reports("${_}on", qq{[emerg] unknown parameter "$_" in "queues_queue": use one of $names})
     for 'paused=', '=';

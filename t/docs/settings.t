@@ -219,7 +219,7 @@ my %titles = (visibility => 'Visibility timeout', wait => 'Long poll',
               delay => 'Delay of a queue, or of an SQS message');
 
 check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms,
-      [ grep { !is_switch($_) && $_->{list} ne 'OPTION' } @plain ], sub {
+      [ grep { !is_switch($_) && $_->{list} ne 'OPTION' } @in_api ], sub {
     my ($setting) = @_;
     my ($number, undef, $unit) = scale($setting, 'max');
     my $limit = grouped($number) . ' ' . ($number == 1 ? $unit =~ s/s$//r : $unit);

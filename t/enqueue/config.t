@@ -94,6 +94,8 @@ queues_queue o/p/q max_message_size=2m;                  a size of 1k to 1m
 queues_queue o/p/q content_deduplication=on;             needs "fifo"
 queues_queue o/p/q fifo deduplication_window=1h;         always deduplicates
 queues_queue o/p/q max_receives=3;                       together
+queues_queue o/p/q on_expiry=delete;                     needs "dead_letter="
+queues_queue o/p/q on_expiry=keep;                       dead_letter or delete
 queues_queue o/p/q max_receives=3 dead_letter=q;         name of another
 queues_queue o/x/q max_receives=3 dead_letter=dead;      same project and kind
 queues_queue o/p/q max_receives=3 dead_letter=dead.fifo; same project and kind

@@ -32,7 +32,7 @@ sub queue {
                   deduplicationWindowSeconds/)
         . ',"contentBasedDeduplication":false,"fairGroups":false,'
         . '"maxInFlightPerGroup":0,"redrivePolicy":null,'
-        . '"retryPolicy":null,"state":"active",'
+        . '"deadLettersOnExpiry":false,"retryPolicy":null,"state":"active",'
         . "\"createdAt\":\"$time\",\"updatedAt\":\"$time\""
         . (defined $counts ? ",\"counts\":\\{$counts}" : '')
         . (defined $is{totals} ? ",\"totals\":\\{$is{totals}},\"schedules\":\\[]" : '')

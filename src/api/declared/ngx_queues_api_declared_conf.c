@@ -31,6 +31,14 @@
 #define ngx_queues_api_in_messages  ngx_queues_param_number
 
 
+static ngx_queues_param_reader_t  ngx_queues_api_declare_on_expiry;
+
+
+/* in the order of ngx_queues_on_expiry_e */
+static const char *const  ngx_queues_api_on_expiry_words[] = {
+    "dead_letter", "delete", NULL
+};
+
 static const ngx_queues_param_t  ngx_queues_api_queue_params[] = {
     ngx_queues_api_queue_param("fifo", ngx_queues_param_bare, fifo,
                                .flags = NGX_QUEUES_PARAM_LAST_WINS),
@@ -40,6 +48,9 @@ static const ngx_queues_param_t  ngx_queues_api_queue_params[] = {
     ngx_queues_api_queue_param("max_receives", ngx_queues_param_number,
                                settings.max_receives,
                                .min = 1, .max = NGX_QUEUES_STORE_RECEIVES_MAX),
+    ngx_queues_api_queue_param("on_expiry", ngx_queues_api_declare_on_expiry,
+                               settings.on_expiry,
+                               .words = ngx_queues_api_on_expiry_words),
     ngx_queues_api_queue_param("push", ngx_queues_param_text, push, .flags = 0),
     ngx_queues_api_queue_param("push_timeout", ngx_queues_param_seconds,
                                target.timeout,
@@ -67,6 +78,22 @@ const ngx_command_t  ngx_queues_api_declared_commands[] = {
 
       ngx_null_command
 };
+
+
+static const char *
+ngx_queues_api_declare_on_expiry(ngx_conf_t *cf,
+    const ngx_queues_param_t *param, ngx_str_t *value, void *field)
+{
+    const char  *fix;
+
+    fix = ngx_queues_param_word(cf, param, value, field);
+
+    if (fix == NULL) {
+        *(int64_t *) field += NGX_QUEUES_ON_EXPIRY_DEAD_LETTER;
+    }
+
+    return fix;
+}
 
 
 const char *
@@ -295,6 +322,10 @@ ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
         != (declared->settings.max_receives > 0))
     {
         return "specify \"dead_letter=\" and \"max_receives=\" together";
+    }
+
+    if (declared->settings.on_expiry > 0 && !declared->dead_letter_name.len) {
+        return "\"on_expiry=\" needs \"dead_letter=\"";
     }
 
     if (declared->dead_letter_name.len) {

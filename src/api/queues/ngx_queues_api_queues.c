@@ -449,11 +449,21 @@ ngx_queues_api_queue_write(ngx_queues_json_t *out,
         ngx_queues_json_string(out, "deadLetterQueueId",
                                &settings->dead_letter);
         ngx_queues_json_int(out, "maxReceiveCount", settings->max_receives);
+
+        if (settings->on_expiry != NGX_QUEUES_ON_EXPIRY_UNSET) {
+            ngx_queues_json_format(out, "onExpiry", "%s",
+                        settings->on_expiry == NGX_QUEUES_ON_EXPIRY_DEAD_LETTER
+                        ? "deadLetter" : "delete");
+        }
+
         ngx_queues_json_end_object(out);
 
     } else {
         ngx_queues_json_null(out, "redrivePolicy");
     }
+
+    ngx_queues_json_bool(out, "deadLettersOnExpiry",
+                         queue->dead_letters_on_expiry);
 
     if (!ngx_queues_api_retry_write(out, &settings->retry)) {
         ngx_queues_json_null(out, "retryPolicy");

@@ -101,6 +101,35 @@ ngx_queues_api_read_switch(ngx_queues_api_input_t *in, void *member)
 
 
 static ngx_int_t
+ngx_queues_api_read_on_expiry(ngx_queues_api_input_t *in, void *member)
+{
+    int64_t *on_expiry = member;
+
+    ngx_uint_t  i;
+
+    static ngx_str_t  names[] = {
+        ngx_string("deadLetter"), ngx_string("delete")
+    };
+
+    if (ngx_queues_api_absent(in)) {
+        *on_expiry = NGX_QUEUES_ON_EXPIRY_UNSET;
+        return NGX_OK;
+    }
+
+    for (i = 0; i < 2; i++) {
+        if (in->value.type == NGX_QUEUES_BASE_JSON_STRING
+            && ngx_queues_base_json_equal(&in->value.raw, &names[i]))
+        {
+            *on_expiry = NGX_QUEUES_ON_EXPIRY_DEAD_LETTER + i;
+            return NGX_OK;
+        }
+    }
+
+    return ngx_queues_api_reject(in, "must be \"deadLetter\" or \"delete\"");
+}
+
+
+static ngx_int_t
 ngx_queues_api_read_policy(ngx_queues_api_input_t *in, void *member)
 {
     ngx_queues_store_settings_t *settings = member;
@@ -112,6 +141,9 @@ ngx_queues_api_read_policy(ngx_queues_api_input_t *in, void *member)
         ngx_queues_api_field("maxReceiveCount", ngx_queues_api_read_required,
                              ngx_queues_store_settings_t, max_receives,
                              .min = 1, .max = NGX_QUEUES_STORE_RECEIVES_MAX,
+                             .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_field("onExpiry", ngx_queues_api_read_on_expiry,
+                             ngx_queues_store_settings_t, on_expiry,
                              .flags = NGX_QUEUES_API_ALWAYS),
         ngx_queues_api_null_field
     };
@@ -128,6 +160,7 @@ ngx_queues_api_read_policy(ngx_queues_api_input_t *in, void *member)
 
     if (in->value.raw.data) {
         settings->max_receives = 0;
+        settings->on_expiry = NGX_QUEUES_ON_EXPIRY_UNSET;
     }
 
     return NGX_OK;

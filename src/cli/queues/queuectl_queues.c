@@ -36,6 +36,8 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
       "Destination for messages that keep failing" },                         \
     { "max-receive-count", 0, QUEUECTL_NUMBER, "N",                           \
       "Receives before dead-lettering, 1-1000" },                             \
+    { "on-expiry", 0, QUEUECTL_TEXT, "ACTION",                                \
+      "dead-letter or delete (default: dead-letter with a retry policy)" },   \
     { "retry", 0, QUEUECTL_TEXT, "DELAYS",                                    \
       "Retry schedule such as 5s,5m,2h, or off (default: off)" }
 
@@ -182,6 +184,49 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
 }
 
 
+/* the policy with onExpiry, whose values differ from those of the flag */
+
+static queuectl_exit_e
+queuectl_queues_expiry_policy(queuectl_t *q, const queuectl_field_t *fields,
+    queuectl_buf_t *body)
+{
+    const char       *action;
+    queuectl_buf_t    policy = { 0 };
+    queuectl_exit_e   rc;
+
+    action = queuectl_text(q, "on-expiry");
+
+    if (strcmp(action, "dead-letter") == 0) {
+        action = "deadLetter";
+
+    } else if (strcmp(action, "delete") != 0) {
+        return queuectl_usage(q, "--on-expiry must be dead-letter or delete");
+    }
+
+    if (!queuectl_given(q, "dead-letter-queue")
+        || queuectl_given(q, "no-dead-letter-queue"))
+    {
+        return queuectl_usage(q, "--on-expiry needs --dead-letter-queue and "
+                                 "--max-receive-count, and excludes "
+                                 "--no-dead-letter-queue");
+    }
+
+    queuectl_buf_text(&policy, "{");
+
+    rc = queuectl_fields(q, fields, NULL, NULL, &policy, NULL);
+
+    if (rc == QUEUECTL_OK) {
+        queuectl_buf_member_text(&policy, "onExpiry", action);
+        queuectl_buf_text(&policy, "}");
+        queuectl_buf_member_json(body, "redrivePolicy", policy.data);
+    }
+
+    queuectl_buf_free(&policy);
+
+    return rc;
+}
+
+
 static queuectl_exit_e
 queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body)
 {
@@ -196,6 +241,10 @@ queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body)
     {
         return queuectl_usage(q, "--dead-letter-queue and --max-receive-count "
                                  "must be used together");
+    }
+
+    if (queuectl_given(q, "on-expiry")) {
+        return queuectl_queues_expiry_policy(q, policy, body);
     }
 
     if (queuectl_given(q, "no-dead-letter-queue")) {

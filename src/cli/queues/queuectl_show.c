@@ -148,6 +148,10 @@ queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
         queuectl_table_print_cell(t, "to %s after %lld receives",
             queuectl_queue_name(q, queuectl_shown(item, "deadLetterQueueId")),
             queuectl_shown_number(item, "maxReceiveCount"));
+
+        queuectl_table_row(t, "On expiry",
+                 cJSON_IsTrue(cJSON_GetObjectItem(queue, "deadLettersOnExpiry"))
+                 ? "dead-letter" : "delete");
     }
 
     queuectl_table_policies(t, queue);

@@ -25,6 +25,7 @@ typedef struct {
     ngx_queues_store_settings_t  settings;
     int64_t                      created;    /* seconds */
     int64_t                      updated;
+    ngx_uint_t                   dead_letters_on_expiry;
     ngx_str_t                    warning;    /* or empty */
 } ngx_queues_store_queue_t;
 

@@ -57,7 +57,10 @@
         messages, 0, 1000000000, 0, 0)                                        \
     row(DEDUPLICATION_WINDOW, deduplication_window, "dd", INT,                \
         "deduplicationWindowSeconds", "DeduplicationWindowSeconds",           \
-        "deduplication_window", seconds, 0, 86400, 0, 0)
+        "deduplication_window", seconds, 0, 86400, 0, 0)                      \
+    row(ON_EXPIRY, on_expiry, "oe", INT,                                      \
+        "", "", "",                                                           \
+        messages, 0, 2, 0, 0)
 
 /*
  * These share one copy, whose format is fixed.  ngx_queues_store_policy.h
@@ -106,6 +109,14 @@ enum {
     NGX_QUEUES_SETTINGS(ngx_queues_setting_range)
     NGX_QUEUES_STORE_RECEIVES_MAX = 1000
 };
+
+
+/* on_expiry, which the APIs treat as a part of the dead-letter policy */
+typedef enum {
+    NGX_QUEUES_ON_EXPIRY_UNSET = 0,
+    NGX_QUEUES_ON_EXPIRY_DEAD_LETTER,
+    NGX_QUEUES_ON_EXPIRY_DELETE
+} ngx_queues_on_expiry_e;
 
 
 typedef enum {

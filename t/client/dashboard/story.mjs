@@ -48,10 +48,13 @@ export async function story(t) {
   t.is(await page.evaluate(() => document.activeElement.labels[0].textContent), "Dead-letter queue", "the API's error is at its field, and has the focus")
   await dialog(page).getByLabel("Dead-letter queue").fill("orders-dead")
   await dialog(page).getByLabel("Max receive count").fill("2")
+  await dialog(page).getByLabel("On expiry").selectOption("deadLetter")
   await inDialog(page, "Create queue").click()
   await heading("orders").waitFor()
   await page.getByText("orders-dead", { exact: true }).waitFor()
   t.ok(true, "created, with its dead-letter queue")
+  await page.getByText("dead-letter", { exact: true }).waitFor()
+  t.ok(true, "which also gets its expired messages")
 
   // an endpoint that fails
 

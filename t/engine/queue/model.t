@@ -476,6 +476,12 @@ my %do = (
         # an undo does not look at retention: what it gives back goes all the
         # same
         $_->[4] = 1 for @old[$n .. $#old];
+
+        # A dead letter's retention starts at its move, so that must be now.
+        for my $q (grep { @{ $_->{expiring} } } map { $model->queue($_) } qw(a d)) {
+            number($q);
+            $model->bury($q);
+        }
     },
 
     purge => sub {

@@ -44,7 +44,11 @@ sub expire {
 
     my @left = grep { $_->{sent} + $q->{ret} > $self->{now} } @{ $q->{list} };
 
-    $q->{totals}{expired} += @{ $q->{list} } - @left;
+    # bury() moves these
+    $q->{expiring} = [ grep { $_->{sent} + $q->{ret} <= $self->{now} && !$_->{source} }
+                       $q->{dlq} && $q->{policy} ? @{ $q->{list} } : () ];
+
+    $q->{totals}{expired} += @{ $q->{list} } - @left - @{ $q->{expiring} };
     @{ $q->{list} } = @left;
 }
 
@@ -176,6 +180,11 @@ sub remove {
 # dead letters go
 sub bury {
     my ($self, $q) = @_;
+
+    for my $m (splice @{ $q->{expiring} //= [] }) {
+        $m->{reason} = 'expired' . ($m->{failure} // '');
+        $self->move($q, $m, $q->{dlq}, source => $q->{name});
+    }
 
     for my $m (sort { $a->{seq} <=> $b->{seq} } map { $_->{seq} //= 0; $_ }
                $self->in($q, 'dead'))
