@@ -15,7 +15,9 @@ use NgxQueues::CheckLog;
 use NgxQueues::CheckPubsub;
 use NgxQueues::CheckPush;
 use NgxQueues::CheckReplies;
+use NgxQueues::CheckRetries;
 use NgxQueues::CheckSqs;
+use NgxQueues::Manifest ();
 
 
 # The library is looked up in Redis where its name is not given.  Messages
@@ -191,11 +193,15 @@ sub _generation_keys {
 # Of a subscription of Pub/Sub, without library, nothing is swept or counted.
 sub _queue {
     my ($r, $library, $root, $q, $fifo) = @_;
-    my @p;
+
+    # before the count, whose audit would hide a fault
+    my @p = _retries($r, $root, $q, $fifo);
+
+    return map { "$root: $q: $_" } @p if @p;
 
     # a moment that passes between the reads looks like a fault: look again
     for (1 .. 5) {
-        my $count;
+        my ($count, $retrying);
         my $began = _now($r);
 
         for (1 .. ($library ? 1000 : 0)) {
@@ -205,8 +211,10 @@ sub _queue {
                               "q$q");
             return "$root: $q: queue_count: $count" if ref $count ne 'ARRAY';
 
-            # later columns lie between the 14 fixed ones and the 13 counts
-            splice @$count, 14, -13;
+            $retrying = _take_retrying($count);
+
+            # later columns lie between the 14 fixed ones and the 11 counts
+            splice @$count, 14, -11;
 
             # the count repairs damage, which must not hide it
             return "$root: $q: $r->{damage}" if $r->{damage};
@@ -221,17 +229,47 @@ sub _queue {
         my $now = _now($r);
         my %c = (now => $now, live => $now - $ret * 1000, count => $count,
                  began => $began, root => $root, q => $q, gen => $gen,
-                 h => \%h);
+                 fifo => $fifo, h => \%h);
 
         @p = $fifo ? NgxQueues::CheckFifo::generation($r, \%c)
                    : _generation($r, \%c);
         push @p, _agenda($r, \%c, $ret,
                          $mrc > 0 && _dead($r, $root, $dlq, $sub)),
-                 _totals($r, \%c, $fifo);
+                 _totals($r, \%c, $fifo),
+                 NgxQueues::CheckRetries::generation($r, \%c),
+                 NgxQueues::CheckRetries::count($r, \%c, $retrying);
         return unless @p;
     }
 
     return map { "$root: $q: $_" } @p;
+}
+
+
+# Removes the counts that releases lack from a reply of queue_count, and returns
+# that of the waiting retries.
+sub _take_retrying {
+    my ($count) = @_;
+    my $function = NgxQueues::Manifest::function('queue_count');
+
+    return if NgxQueues::Manifest::reply_problem($function, $count);
+    return (splice @$count, -2)[0];
+}
+
+
+# A running nginx can change the queue between the reads, so a fault must repeat.
+sub _retries {
+    my ($r, $root, $q, $fifo) = @_;
+    my @problems;
+
+    for (1 .. 5) {
+        my %state = @{ $r->call('HGETALL', "$root:h:$q") };
+
+        @problems = NgxQueues::CheckRetries::generation($r, {
+            root => $root, q => $q, gen => (split /:/, $state{s})[2],
+            fifo => $fifo, h => \%state, now => _now($r) }) or last;
+    }
+
+    return @problems;
 }
 
 
@@ -430,8 +468,10 @@ sub _generation {
 
 
 # The moment that a score of f is of: those that were looked at are marked.
+# A parked retry has none, and is due.
 sub _moment {
     my ($score) = @_;
+    return 0 if $score <= -3e14;
     return $score < -1e14 ? $score + 2e14 : $score < 0 ? $score + 1e14 : $score;
 }
 

@@ -380,6 +380,7 @@ sub soon {
     $member //= $r->call('ZRANGE', $key, 0, 0)->[0];
     $r->call('HSET', key('h', $q), 't', 0);
     $r->call('ZADD', "$root:t", 'XX', 'LT', 1, $q);
+    $r->call('ZREM', $key =~ s/:f:/:rw:/r, $member) if $key =~ /:f:/;
 
     return $r->call('ZADD', $key, 'XX', 'CH', 1, $member);
 }

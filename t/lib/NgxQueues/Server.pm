@@ -42,6 +42,7 @@ use IO::Socket::INET;
 use Scalar::Util 'weaken';
 use Test::More ();
 
+use NgxQueues::CheckRetries ();
 use NgxQueues::Client;
 use NgxQueues::Findings ();
 use NgxQueues::Process qw/spawn gone reap free_port temp_dir spurt slurp
@@ -165,6 +166,8 @@ sub configure {
 
     my $dir = $self->{dir};
     my $module = $self->{module} // $ENV{NGX_QUEUES_MODULE};
+
+    $NgxQueues::CheckRetries::has_older_library = 1 if $self->{module};
     my $main = $self->{main} // '';
     my $queues = '';
 
