@@ -1,7 +1,8 @@
 #!/usr/bin/perl
 
 # Random histories of a fair queue against a model: the limit is never exceeded,
-# no slot leaks, no group starves, and a receive takes all that it may.
+# a slot is held only during a delivery, no group starves, retries get half of their
+# group's share, and a receive takes all that it may.
 # MODEL_HISTORIES sets how many, with consecutive seeds.
 
 use strict;
@@ -12,53 +13,80 @@ use Test::More;
 
 use NgxQueues::Check;
 use NgxQueues::Functions;
-use NgxQueues::Groups qw/send_to receive_from settle group_of/;
+use NgxQueues::Groups qw/send_to receive_from settle report_failure group_of/;
 use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
 my @GROUPS = qw/a a a a b b c d _/;
 my $MAX_RECEIVES = 3;
-my $RETENTION = 5000;
 
-# Receives after which a group must have had a turn: there are five, and retries
-# take every second message.
-my $PATIENCE = 12;
+my $VISIBILITY = 150;
+my $PARKED_PER_RECEIVE = 50;
 
-# %messages has those of the queue by body: sent, due, and once received, id,
-# token, count and ends. Times are in seconds.
+# Time passes in steps of 300 seconds.  With any jitter, this delay ends between two.
+my $POLICY_DELAY = 200;
+
+# Receives after which a group must have had a turn.  There are five groups, and one
+# that joins can tie with the last.
+my $PATIENCE = 6;
+
+# A fair coin shows one side so often in a row once in 10^9 times.
+my $LONGEST_STREAK = 30;
+
+# %messages has those of the queue by body: sent, due, and once received, id, token,
+# count, runs (until when), ends (when it is visible again) and uncounted (its attempt
+# is not yet among the failed ones).  Times are in seconds.
 my ($queue, $dead_letters, $limit, $now, $serial, %messages, @dead, %passed_over);
-my ($retry_lead, @log);
+my ($retention, $delay_of_policy, $failed_attempts, %streaks, @log);
+
+# The deliveries of groups that had more retries and more first attempts.
+my %contested = (retry => 0, first => 0);
 
 sub pick { return $_[int rand @_] }
 sub all_messages { return @messages{ sort keys %messages } }
 sub received { return grep { defined $_->{ends} } all_messages() }
 sub retries { return grep { $_->{ends} <= $now } received() }
+sub running { return grep { $_->{runs} > $now } received() }
+sub waiting_retries { return grep { $_->{runs} <= $now && $_->{ends} > $now } received() }
+sub outlives { return $_[0]{sent} + $retention > $now + $_[1] }
+sub kind_of { return defined $_[0]{ends} ? 'retry' : 'first' }
+
+# A handle stays valid until the next delivery.
 
 sub some_held {
-    my @held = grep { $_->{token} && $_->{ends} > $now } received();
-
-    return grep { rand() < 0.5 } @held;
+    return grep { $_->{token} && rand() < ($_->{runs} > $now ? 0.5 : 0.1) } received();
 }
 
 sub held_by {
     my ($group) = @_;
 
-    return scalar grep { group_of($_->{body}) eq $group } received();
+    return scalar grep { group_of($_->{body}) eq $group } running();
 }
 
-# How many untried messages each group may deliver. Messages that went to the
-# plain stream share the turn of those without a group.
+# The visible messages by turn and kind.  Messages that went to the plain stream share
+# the turn of those without a group, until they are retried.
 
-sub deliverable {
+sub visible {
     my %is_plain = map { $_->[1][1] => 1 }
         @{ $r->call('XRANGE', key('m', $queue, generation()), '-', '+') };
     my %count;
 
-    for my $message (grep { !defined $_->{ends} && $_->{due} <= $now } all_messages()) {
-        $message->{turn} = $is_plain{ $message->{body} } ? '_' : group_of($message->{body});
-        $count{ $message->{turn} }++;
+    for my $message (grep { ($_->{ends} // $_->{due}) <= $now } all_messages()) {
+        $message->{turn} = $is_plain{ $message->{body} } && kind_of($message) eq 'first'
+                           ? '_' : group_of($message->{body});
+        $count{ $message->{turn} }{ kind_of($message) }++;
     }
+
+    return \%count;
+}
+
+# How many of them each group may deliver.
+
+sub deliverable {
+    my ($visible) = @_;
+
+    my %count = map { $_ => sum0(values %{ $visible->{$_} }) } keys %{$visible};
 
     for my $group ($limit ? grep { $_ ne '_' } keys %count : ()) {
         $count{$group} = min($count{$group}, $limit - held_by($group));
@@ -78,38 +106,79 @@ sub store {
     return;
 }
 
+# Ends the delivery at a time.  The retry follows after a wait and the policy's delay.
+
+sub plan_retry {
+    my ($message, $runs, $wait) = @_;
+
+    $message->{runs} = $runs;
+    $message->{ends} = $runs
+        + ($message->{count} < $MAX_RECEIVES ? $wait + $delay_of_policy : 0);
+
+    return;
+}
+
+sub count_attempt {
+    my ($message) = @_;
+
+    $failed_attempts++ if delete $message->{uncounted};
+
+    return;
+}
+
 # The model's part of expiry and dead-lettering. Redis does its own when it likes.
 
 sub catch_up {
     delete @messages{ map { $_->{body} }
-                      grep { $_->{sent} + $RETENTION <= $now } all_messages() };
+                      grep { $_->{sent} + $retention <= $now } all_messages() };
 
     my @exhausted = map { $_->{body} } grep { $_->{count} >= $MAX_RECEIVES } retries();
 
-    delete @messages{@exhausted};
+    count_attempt($_) for delete @messages{@exhausted};
     push @dead, @exhausted;
 
     return scalar @exhausted;
 }
 
 sub check_turns {
-    my ($before, @got) = @_;
+    my ($deliverable, @got) = @_;
 
-    my %served = map { $messages{ $_->{body} }{turn} => 1 }
-        grep { !defined $messages{ $_->{body} }{ends} } @got;
+    my %served = map { $_->{turn} => 1 } @got;
 
     %passed_over = map { $_ => $served{$_} ? 0 : ($passed_over{$_} // 0) + 1 }
-        keys %{$before};
+        keys %{$deliverable};
 
     die "group $_ starves\n" for grep { $passed_over{$_} > $PATIENCE } keys %passed_over;
 
-    my $retries = grep { defined $messages{ $_->{body} }{ends} } @got;
-    my $are_waiting = sum0(values %{$before}) > @got - $retries;
+    return;
+}
 
-    $retry_lead = $are_waiting ? ($retry_lead + 2 * $retries - @got) : 0;
-    $retry_lead = 0 if $retry_lead < 0;
+# A group that had enough of both kinds divides each turn evenly.  An odd message goes
+# to either kind at random, and further rounds follow only groups that ran out.
 
-    die "retries got more than half\n" if $retry_lead > 1;
+sub check_shares {
+    my ($visible, @got) = @_;
+
+    my %taken;
+
+    $taken{ $_->{turn} }{ kind_of($_) }++ for @got;
+
+    for my $group (sort keys %taken) {
+        my ($retries, $firsts) = map { $taken{$group}{$_} // 0 } qw/retry first/;
+
+        next if grep { ($visible->{$group}{$_} // 0) < $retries + $firsts } qw/retry first/;
+
+        die "group $group got $retries retries and $firsts first attempts\n"
+            if abs($retries - $firsts) > 2 + keys %{$visible};
+
+        $contested{retry} += $retries;
+        $contested{first} += $firsts;
+        $streaks{$group}{$_} = $taken{$group}{$_} ? 0 : ($streaks{$group}{$_} // 0) + 1
+            for qw/retry first/;
+
+        die "one kind starves in group $group\n"
+            if grep { $_ > $LONGEST_STREAK } values %{ $streaks{$group} };
+    }
 
     return;
 }
@@ -117,34 +186,64 @@ sub check_turns {
 sub receive {
     my ($wanted) = @_;
 
-    my $before = deliverable();
-    my $expected = min($wanted, sum0(values %{$before}) + scalar(my @due = retries()));
-    my @got = receive_from($queue, $wanted, 150);
+    my $visible = visible();
+    my $deliverable = deliverable($visible);
+    my $expected = min($wanted, sum0(values %{$deliverable}));
+    my $are_all_parked = retries() <= $PARKED_PER_RECEIVE;
+    my @got = receive_from($queue, $wanted, $VISIBILITY);
 
     push @log, "  got @{[ map { $_->{body} } @got ]}";
-    die @got . " received instead of $expected\n" if @got != $expected;
+    die @got . " received instead of $expected\n"
+        if @got > $expected || @got < ($are_all_parked ? $expected : min($expected, 1));
 
     for my $got (@got) {
         my $message = $messages{ $got->{body} } // die "$got->{body} has left\n";
 
         die "$got->{body} is not visible\n"
             if ($message->{ends} // $message->{due}) > $now;
+        die "$got->{body} has the receive count $got->{count}\n"
+            if $got->{count} != ($message->{count} // 0) + 1;
     }
 
-    check_turns($before, @got);
+    check_turns($deliverable, @messages{ map { $_->{body} } @got });
+    check_shares($visible, @messages{ map { $_->{body} } @got }) if $are_all_parked;
 
     for my $got (@got) {
         my $message = $messages{ $got->{body} };
         my $group = group_of($got->{body});
 
         die "group $group exceeds its limit\n"
-            if $limit && $group ne '_' && !defined $message->{ends}
-               && held_by($group) >= $limit;
+            if $limit && $group ne '_' && held_by($group) >= $limit;
 
-        %{$message} = (%{$message}, %{$got}, ends => $now + 150);
+        count_attempt($message);
+        %{$message} = (%{$message}, %{$got}, uncounted => 1);
+        plan_retry($message, $now + $VISIBILITY, 0);
     }
 
     return @got;
+}
+
+sub check_counts {
+    my $counts = count_of($queue);
+    my $is = join ' ', @{$counts}{qw/in_flight retrying failed_attempts/};
+    my $expected = join ' ', running() + waiting_retries(), scalar waiting_retries(),
+                   $failed_attempts;
+
+    die "in flight, retrying and failed are $is instead of $expected\n" if $is ne $expected;
+
+    return;
+}
+
+# Messages that are visible again keep their slots until they are parked.
+
+sub check_slots {
+    my %slots = @{ $r->call('HGETALL', key('g', $queue, generation())) };
+
+    die "$_->{body} waits and holds a slot\n" for grep { $slots{ $_->{id} } } waiting_retries();
+    die "$_->{body} runs without a slot\n"
+        for grep { $limit && $_->{body} !~ /\A_/ && !$slots{ $_->{id} } } running();
+
+    return;
 }
 
 sub acknowledge {
@@ -152,6 +251,27 @@ sub acknowledge {
 
     die "an ack fails\n" if @held && settle($queue, undef, @held) =~ /0/;
     delete @messages{ map { $_->{body} } @held };
+
+    return;
+}
+
+sub give_back {
+    my ($message, $wait) = @_;
+
+    @{$message}{qw/token uncounted runs ends/} = (undef, 0, $now, $now + $wait);
+    $message->{count}--;
+
+    return;
+}
+
+# Only maintenance frees the slot of a wait that begins with a timeout.
+
+sub pass_time {
+    my ($seconds) = @_;
+
+    advance($seconds);
+    $now += $seconds;
+    tend() if $delay_of_policy;
 
     return;
 }
@@ -167,25 +287,46 @@ my %steps = (
     },
     receive => sub { receive(pick(1, 1, 1, 2, 3, 10)) },
     ack => sub { acknowledge(some_held()) },
-    fail => sub {
+    visibility => sub {
         my $visibility = pick(0, 0, 450);
         my @held = some_held() or return;
 
-        settle($queue, $visibility, @held);
-        $_->{ends} = $now + $visibility for @held;
+        push @log, "  @{[ map { $_->{body} } @held ]} for $visibility";
+        die "a visibility change fails\n" if settle($queue, $visibility, @held) =~ /0/;
+        plan_retry($_, $now + $visibility, 0) for @held;
+    },
+    fail => sub {
+        my $wait = pick(0, 0, 450);
+        my @held = grep { outlives($_, $wait) } some_held() or return;
+
+        push @log, "  @{[ map { $_->{body} } @held ]} for $wait";
+        die "a report fails\n" if report_failure($queue, $wait, 'worker: no', @held) =~ /0/;
+        count_attempt($_) for @held;
+        plan_retry($_, $now, $wait) for @held;
+    },
+    postpone => sub {
+        my $wait = pick(0, 450);
+        my ($held) = grep { outlives($_, $wait) } some_held() or return;
+
+        push @log, "  $held->{body} for $wait";
+        report_failure($queue, $wait, '-', $held);
+        give_back($held, $wait);
     },
     undo => sub {
         my ($held) = some_held() or return;
 
+        push @log, "  $held->{body}";
         f('undo', $queue, generation(), @{$held}{qw/token id/});
-        @{$held}{qw/token ends count/} = (undef, $now, $held->{count} - 1);
+        give_back($held, 0);
     },
-    pass => sub {
-        my $seconds = pick(300, 300, 900);
+    run_now => sub {
+        my @waiting = waiting_retries();
+        my $due = named('run_now', "q$queue", '', 1000, 0)->{due};
 
-        advance($seconds);
-        $now += $seconds;
+        die "$due made due instead of " . @waiting . "\n" if $due != @waiting;
+        $_->{ends} = $now for @waiting;
     },
+    pass => sub { pass_time(pick(300, 300, 900)) },
     redrive => sub {
         my ($moved) = moved($dead_letters);
 
@@ -207,13 +348,14 @@ my %steps = (
     },
     purge => sub {
         f('queue_purge', "q$queue");
-        %messages = ();
+        ($failed_attempts, %messages) = (0);
         advance(0.002);         # new ids start after the last one's millisecond
     },
 );
 
-my %weights = (send => 20, receive => 45, ack => 12, fail => 10, undo => 2, pass => 4,
-               redrive => 3, limit => 2, lose_turns => 1, purge => 0.3);
+my %weights = (send => 20, receive => 45, ack => 8, visibility => 6, fail => 8, postpone => 2,
+               undo => 2, run_now => 2, pass => 5, redrive => 3, limit => 2,
+               lose_turns => 1, purge => 0.3);
 my @weighted = map { ($_) x ($weights{$_} * 10) } sort keys %weights;
 
 sub check_store {
@@ -228,8 +370,7 @@ sub drain {
     for (1 .. 100) {
         last if !%messages;
 
-        advance(300);
-        $now += 300;
+        pass_time(300);
         tend() if catch_up();
         acknowledge(map { $messages{ $_->{body} } } receive(100));
     }
@@ -247,19 +388,26 @@ sub history {
     srand $seed;
     $clock->set(0);
     $r->call('FLUSHALL');
-    ($now, $serial, $retry_lead, $limit) = (0, 0, 0, pick(0, 0, 1, 2, 5));
-    (%messages, @dead, %passed_over, @log) = ();
+    ($now, $serial, $failed_attempts, $limit) = (0, 0, 0, pick(0, 0, 1, 2, 5));
+    (%messages, @dead, %passed_over, %streaks, @log) = ();
+    $delay_of_policy = pick(0, $POLICY_DELAY);
+
+    # model.t covers retries that would fall after the expiry.
+    $retention = $delay_of_policy ? 1_000_000 : 5000;
 
     $dead_letters = create('dead', ret => 1_000_000);
-    $queue = create('jobs', fg => 1, gl => $limit, ret => $RETENTION,
-                    dlq => $dead_letters, mrc => $MAX_RECEIVES);
+    $queue = create('jobs', fg => 1, gl => $limit, ret => $retention,
+                    dlq => $dead_letters, mrc => $MAX_RECEIVES,
+                    rp => $delay_of_policy || '');
 
     for (1 .. 120) {
         my $name = pick(@weighted);
 
-        push @log, "$name at $now, limit $limit";
+        push @log, "$name at $now, limit $limit, policy $delay_of_policy";
         $steps{$name}->();
         tend() if catch_up() || rand() < 0.1;
+        check_slots();
+        check_counts() if rand() < 0.2;
         check_store() if rand() < 0.03;
     }
 
@@ -283,5 +431,7 @@ for my $seed ($first .. $first + $histories - 1) {
 }
 
 ok(!$failed, "$histories histories from seed $first");
+cmp_ok(abs($contested{retry} - $contested{first}), '<=', 6 * sqrt sum0(values %contested),
+       "retries get half: $contested{retry}, beside $contested{first} first attempts");
 
 done_testing;

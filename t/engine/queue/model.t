@@ -30,8 +30,8 @@ my ($fifo, $model, @log, @old, $body, %losses);
 
 my $large;
 
-my @STATES = qw(visible in_flight delayed);
-my @TOTALS = qw(sent acknowledged expired dead_lettered);
+my @STATES = qw(visible in_flight delayed retrying);
+my @TOTALS = qw(sent acknowledged expired dead_lettered failed_attempts);
 my @POLICIES = ([200], [ 100, 200 ], [ 200, 100, 200 ]);
 
 sub pick { $_[int rand @_] }
@@ -130,6 +130,17 @@ sub measure {
     my ($is, $want) = map { join ' ', @$_{ @STATES, 'oldest', @TOTALS } } $row, $c;
 
     wrong("metrics of $q->{name}: $is, want $want") if $is ne $want;
+}
+
+# Changes settings on which retries depend; the model has them already.
+sub update_retries {
+    my ($q, @settings) = @_;
+    my %batched = map { $_ => 1 } map { split / / }
+                  @{ $r->call('HVALS', key('e', $q->{q}, $q->{gen})) };
+
+    f('queue_update', "q$q->{q}", @settings);
+    $model->plan_again($q, $_)
+        for grep { !$fifo && $_->{taken} && $batched{ $_->{id} } } @{ $q->{list} };
 }
 
 # what a generation that is over has added to the project's
@@ -265,6 +276,10 @@ my %do = (
             @$m{qw(id q gen)} = ($got->{id}, $q->{q}, $q->{gen});
         }
 
+        wrong('no maintenance begins the waits')
+            if @got && $vt && $q->{policy}
+               && ($r->call('ZSCORE', "$root:t", $q->{q}) // 9e15) > now_ms() + $vt * 1000;
+
         quiet() if $large;
     },
 
@@ -397,7 +412,7 @@ my %do = (
 
         quiet();
 
-        my @waiting = grep { $model->is_waiting($_) } @{ $q->{list} };
+        my @waiting = $model->retrying($q);
         my $limit = @waiting > 20 ? 20 : pick(1, 3, 1000);
         my $left = @waiting;
 
@@ -425,9 +440,10 @@ my %do = (
     policy => sub {
         my ($q) = @_;
 
+        count($q);                      # splits the batches that have ended
         $q->{policy} = pick(undef, @POLICIES);
         note_("policy $q->{name}", @{ $q->{policy} // [] });
-        f('queue_update', "q$q->{q}", rp => join ',', @{ $q->{policy} // [] });
+        update_retries($q, rp => join ',', @{ $q->{policy} // [] });
     },
 
     pause => sub {
@@ -529,7 +545,7 @@ my %do = (
                                             : (pick('e', ''), pick(1 .. 3));
         my $to = $dlq ne '' ? $model->queue($dlq) : undef;
 
-        quiet();
+        count($q);
 
         # a message that was received often enough before is not decided
         return if $to && grep {
@@ -538,9 +554,8 @@ my %do = (
         } @{ $q->{list} };
 
         note_("update $q->{name} dlq '$dlq' mrc $mrc");
-        f('queue_update', "q$q->{q}", 'dlq', $to ? "q$to->{q}" : '', 'mrc',
-          $to ? $mrc : 0);
         @$q{qw(dlq mrc)} = ($to, $mrc);
+        update_retries($q, dlq => $to ? "q$to->{q}" : '', mrc => $to ? $mrc : 0);
     },
 
     maintain => sub {
@@ -553,13 +568,15 @@ my %do = (
 
     peek => sub {
         my ($q) = @_;
-        my $state = pick(qw(visible flying delayed));
+        my $state = pick(qw(visible flying delayed waiting));
 
         quiet();
         note_("peek $q->{name} $state");
+        tend() if $q->{policy};         # a peek cannot split a batch that has ended
 
-        my @got = peek($q->{q}, $state eq 'flying' ? 'f' : substr $state, 0, 1);
-        my %want = map { $_->{body} => $_ } $model->in($q, $state);
+        my @got = peek($q->{q}, substr $state, 0, 1);
+        my %want = map { $_->{body} => $_ }
+                   $state eq 'waiting' ? $model->retrying($q) : $model->in($q, $state);
 
         for (@got) {
             my ($body, $count) = $fifo ? @$_{qw(body count)}
@@ -629,13 +646,14 @@ sub run {
         my $to = $dlq{$name} && $model->queue($dlq{$name});
         my $mrc = pick(1, 2, 2, 3, 5);
         my $policy = chance(0.4) ? pick(@POLICIES) : undef;
+        my $is_fair = !$fifo && chance(0.3) ? 1 : 0;    # its due retries are parked
 
-        my $q = create($name, kind => $fifo ? 'fifo' : 'standard', vt => 450,
+        my $q = create($name, kind => $fifo ? 'fifo' : 'standard', vt => 450, fg => $is_fair,
                        ret => $ret{$name}, dlq => $to && $to->{q},
                        mrc => $to ? $mrc : 0, rp => join ',', @{ $policy // [] });
         $model->queue($name, q => $q, fifo => $fifo, ret => $ret{$name},
-                      dlq => $to, mrc => $mrc, policy => $policy);
-        note_("queue $name $q ret $ret{$name} policy", @{ $policy // ['none'] },
+                      dlq => $to, mrc => $mrc, policy => $policy, fair => $is_fair);
+        note_("queue $name $q ret $ret{$name} fair $is_fair policy", @{ $policy // ['none'] },
               $to ? "mrc $mrc to $to->{name}" : '');
     }
 
@@ -650,7 +668,7 @@ sub run {
             touch(any_queue()) if chance(0.2);
             count(any_queue()) if chance(0.3);
 
-            if (chance(0.02)) {
+            if (chance(0.03)) {
                 quiet();
                 my @p = NgxQueues::Check::check($r, $lib);
                 wrong("@p") if @p;

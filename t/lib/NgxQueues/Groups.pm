@@ -10,7 +10,7 @@ use Exporter 'import';
 
 use NgxQueues::Functions;
 
-our @EXPORT_OK = qw/send_to receive_from settle group_of/;
+our @EXPORT_OK = qw/send_to receive_from settle report_failure group_of/;
 
 sub group_of { return $_[0] =~ s/\d+\z//r }
 
@@ -59,6 +59,18 @@ sub settle {
         @messages;
 
     return join '', @{ defined $visibility ? visibility(@receipts) : ack(@receipts) };
+}
+
+# Reports that the messages failed with a reason, or "-" to postpone them.
+
+sub report_failure {
+    my ($queue, $visibility, $reason, @messages) = @_;
+
+    my $generation = (split /:/, hot($queue, 's'))[2];
+
+    return f('report_failure',
+             map { ($queue, $generation, $_->{token}, $visibility, $reason, $_->{id}) }
+             @messages);
 }
 
 1;

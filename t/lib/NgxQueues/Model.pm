@@ -10,7 +10,8 @@ package NgxQueues::Model;
 # worker reported of this delivery; fatal: a worker dead-lettered it; cause: its
 # reason as a dead letter; failure: its last reason; final: it would expire before
 # its retry; waits: when its wait for a retry starts; jitter: how far the real
-# end can be from ends; is_last: no retry follows.
+# end can be from ends; is_last: no retry follows; uncounted: its attempt is not
+# yet among the failed ones; timeout: when the timeout of a receive under a policy ends.
 #
 # A queue's policy has delays that stay between two steps of time with any jitter.
 
@@ -58,7 +59,7 @@ sub totals {
     my ($self, $q) = @_;
 
     return join ' ', map { $_ // 0 }
-                     @{ $q->{totals} }{qw(sent acknowledged expired dead)};
+                     @{ $q->{totals} }{qw(sent acknowledged expired dead failed)};
 }
 
 
@@ -97,8 +98,22 @@ sub in {
 sub counts {
     my ($self, $q) = @_;
 
-    return join ' ', map { my @l = $self->in($q, $_); scalar @l }
-                     qw(visible flying delayed);
+    return join ' ', map({ my @l = $self->in($q, $_); scalar @l }
+                         qw(visible flying delayed)), scalar $self->retrying($q);
+}
+
+sub retrying {
+    my ($self, $q) = @_;
+
+    return grep { $self->is_waiting($_) } @{ $q->{list} };
+}
+
+# A failed attempt counts once: with its reason, or else when the message is
+# redelivered or dead-lettered.
+sub count_attempt {
+    my ($self, $q, $m) = @_;
+
+    $q->{totals}{failed}++ if delete $m->{uncounted};
 }
 
 
@@ -119,6 +134,9 @@ sub age {
                  : $is_sampled  ? -1
                  : $m->{count}  ? $now - $m->{first_taken} : 0;
             $high = $low if $has_scheduled && !($m->{taken} && $is_sampled);
+
+            # joining a group replaces the due time, so a fair queue estimates
+            ($low, $high) = (-1, $now - $m->{sent}) if $q->{fair};
         }
 
         $least = $low if $low > $least;
@@ -189,6 +207,7 @@ sub bury {
     for my $m (sort { $a->{seq} <=> $b->{seq} } map { $_->{seq} //= 0; $_ }
                $self->in($q, 'dead'))
     {
+        $self->count_attempt($q, $m);
         $self->move($q, $m, $q->{dlq}, source => $q->{name});
     }
 }
@@ -231,10 +250,21 @@ sub ready {
 sub take {
     my ($self, $q, $m, $vt, $token) = @_;
 
-    @$m{qw(taken token last)} = (1, $token, $self->{now});
+    $self->count_attempt($q, $m);
+    @$m{qw(taken token last uncounted)} = (1, $token, $self->{now}, 1);
     delete @$m{qw(reason fatal)};
     $m->{first_taken} = $self->{now} if !$m->{count}++;
     $self->extend($q, $m, $vt);
+    $m->{timeout} = $self->{now} + $vt if $q->{policy};
+}
+
+# A batch of a standard queue gets its delays by the settings at its split.
+sub plan_again {
+    my ($self, $q, $m) = @_;
+    my $timeout = $m->{timeout} // return;
+
+    $self->extend($q, $m, $timeout - $self->{now});
+    $m->{timeout} = $timeout;
 }
 
 sub extend {
@@ -245,6 +275,9 @@ sub extend {
     $m->{ends} = $end if $m->{ends} > $end;
     @$m{qw(waits final jitter)} = ($has_failed ? $self->{now} : $m->{ends}, 0, 0);
     $m->{is_last} = is_exhausted($q, $m);
+    $m->{ends} = $self->{now} if $has_failed && $m->{is_last};
+    $self->count_attempt($q, $m) if $has_failed;
+    delete $m->{timeout};
 
     if ($q->{policy} && !$m->{is_last}) {
         my $delay = $q->{policy}[ $m->{count} - 1 ] // $q->{policy}[-1];
@@ -281,6 +314,7 @@ sub give_back {
 
     $m->{count}--;
     @$m{qw(token ends final reason)} = ('', undef, 0, undef);
+    delete @$m{qw(uncounted timeout)};
 }
 
 
