@@ -63,8 +63,9 @@ local function correct(queue, ids, now)
             Waits.note(change, id, score, true)
             begun[#begun + 1] = score and score > 0 and id or nil
 
-            -- An entry whose time has passed is only behind.
+            -- An entry whose time has passed is only behind, unless it hides a new wait.
             was_wrong = was_wrong or not stored or math.abs(stored) > now
+                        or score ~= nil and stored > 0
         end
 
         indexed = indexed + (score and 1 or 0)

@@ -381,6 +381,30 @@ sub history {
     return 1;
 }
 
+# Entries that are overdue look harmless, but here each hides a new wait.
+
+subtest 'the audit finds the waits that follow indexed ones' => sub {
+    start_queue();
+    send_bodies(map { "_$_" } 1 .. 400);
+
+    for my $version (qw/new old/) {
+        use_library($version);
+        for (1 .. 4) {
+            my @got = take_from($queue, 100, 30);
+
+            report_failure($queue, $version eq 'new' ? 30 : 600, 'worker: no',
+                           map { +{ %{$_}, token => token() } } @got);
+        }
+
+        pass_time($REPAIR_PERIOD);
+    }
+
+    use_library('new');
+    count_of($queue);
+    tend();
+    is(count_of($queue)->{retrying}, 400, 'all are counted after one period');
+};
+
 my $first = seed();
 my $histories = $ENV{MODEL_HISTORIES} // 60;
 my $failed = 0;
