@@ -9,7 +9,7 @@ local GroupRepair = ...
 local Lib, Groups = require('lib.lib'), require('groups.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Repair, Settings = require('queue.repair'), require('queue.settings')
-local Parking = require('groups.parking')
+local Parking, Waits = require('groups.parking'), require('retries.waits')
 local call, find, match = redis.call, string.find, string.match
 
 local STEP = 100                -- slots or groups per call
@@ -42,19 +42,25 @@ local function start(queue, now)
 end
 
 
-local function free_leaked_slots(queue, cursor)
+-- A wait has kept its slot if it began while the queue was not fair.
+local function free_leaked_slots(queue, cursor, now)
     local page = call('HSCAN', queue[Key.slots], cursor, 'COUNT', STEP)
-    local leaked = {}
+    local leaked, waiting = {}, {}
 
     for _, field in ipairs(Lib.names(page[2])) do
         if find(field, '^z') and not call('ZSCORE', queue[Key.deadlines], field) then
             leaked[#leaked + 1] = field
+
+        elseif find(field, '^z') and Waits.has_begun(queue, field, now) then
+            waiting[#waiting + 1] = field
         end
     end
 
     if leaked[1] then
         Groups.free_slots(queue, leaked)
     end
+
+    Waits.free_slots(queue, waiting)
 
     return page[1] == '0' and 'turns -inf' or 'slots ' .. page[1]
 end
@@ -102,7 +108,7 @@ local function repair(queue, limit, position, now)
 
     local cursor = match(position, '^slots (%d+)$')
 
-    position = cursor and free_leaked_slots(queue, cursor) or position
+    position = cursor and free_leaked_slots(queue, cursor, now) or position
 
     if not find(position, '^slots %d+$') then
         local phase, after = match(position, '^(%a+) (%(%-%d+)$')

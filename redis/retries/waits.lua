@@ -50,6 +50,11 @@ function Waits.remove(queue, ids)
 end
 
 
+function Waits.has_begun(queue, id, now)
+    return (tonumber(try('ZSCORE', Waits.key(queue), id)) or 0) > now
+end
+
+
 function Waits.forget(queue)
     call('UNLINK', Waits.key(queue))
 end

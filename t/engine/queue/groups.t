@@ -10,7 +10,7 @@ use List::Util qw/first uniq/;
 use Test::More;
 
 use NgxQueues::Functions;
-use NgxQueues::Groups qw/send_to receive_from settle group_of/;
+use NgxQueues::Groups qw/send_to receive_from settle report_failure group_of/;
 
 NgxQueues::Functions::start();
 
@@ -180,6 +180,19 @@ for my $letter (qw/z y o g/) {
         is(counts($queue), '0 0 0', 'the queue is empty');
     };
 }
+
+scenario 'a wait that began while the queue was not fair' => sub {
+    my $queue = create('q', fg => 1, gl => 1);
+
+    send_to($queue, 0, numbered('a', 2));
+
+    my @held = receive_from($queue, 1);
+
+    f('queue_update', "q$queue", gl => 0, fg => 0);
+    report_failure($queue, 3600, 'worker: no', @held);
+    f('queue_update', "q$queue", gl => 1, fg => 1);
+    is(groups(receive_from($queue, 1)), 'a', 'holds no slot');
+};
 
 scenario 'the age of the oldest message' => sub {
     my $queue = create('q', gl => 1);
