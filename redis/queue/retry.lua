@@ -66,7 +66,8 @@ local function plan_retry(queue, lease, id, field, count, ends, now)
     local due = (is_last or lease.is_unattempted) and ends
                 or ends + RetryPolicy.delay(lease.delays, count)
 
-    if is_last and lease.has_failed and Dead.dead_letter_queue(queue)
+    if is_last and lease.has_failed and lease.on_final
+           and Dead.dead_letter_queue(queue)
         or due > start and queue.mrc > 0 and (lease.delays or lease.on_final)
            and Retry.expires_by(queue, id, due)
     then

@@ -11,6 +11,7 @@ local Hooks, Key = require('queue.hooks'), require('queue.key')
 local Keys, Retry = require('queue.keys'), require('queue.retry')
 local Scan, TokenField = require('queue.scan'), require('queue.token_field')
 local Waits = require('retries.waits')
+local Batch, Limits = require('queue.batch'), require('queue.limits')
 local call, match, concat = redis.call, string.match, table.concat
 
 local PASS_IDLE = 60000     -- ms without a step after which a pass is abandoned
@@ -71,6 +72,9 @@ end
 -- choose(id, token field, deadline) says whether a message becomes due.
 local function scan_standard(scan, choose)
     local queue, ids = scan.plan, {}
+
+    -- Maintenance may not have given a batch its retry delays yet.
+    Batch.explode_ended(queue, Lib.text(scan.now), Limits.PACK)
 
     Scan.scan_index(scan, queue[Key.deadlines], Lib.text(scan.now), '+inf',
                     function(_, id)

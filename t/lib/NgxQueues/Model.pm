@@ -200,6 +200,7 @@ sub bury {
     my ($self, $q) = @_;
 
     for my $m (splice @{ $q->{expiring} //= [] }) {
+        $self->count_attempt($q, $m) if ($m->{waits} // 0) <= $self->{now};
         $m->{reason} = 'expired' . ($m->{failure} // '');
         $self->move($q, $m, $q->{dlq}, source => $q->{name});
     }
