@@ -170,7 +170,7 @@ for my $words ('topics subscribe orders x --retain-acked maybe',
 
 $r = $c->run(qw/topics subscribe orders xyz --ack-deadline 5/);
 is($r->{status}, 1, 'a value that is refused: 1');
-like($r->{err}, qr/ackDeadlineSeconds/, 'with its field');
+like($r->{err}, qr/--ack-deadline 5: expected 10s to 10m/, 'with its flag and range');
 is($c->run(qw/topics subscribe none xyz/)->{status}, 3, 'no such topic: 3');
 is($c->run(qw/topics subscribe orders all/)->{status}, 6, 'one that is there: 6');
 

@@ -84,7 +84,8 @@ sub check_row {
         is($twice, "fails\n[emerg] $duplicate", "$key repeated");
     }
 
-    my $form = $name =~ /^(?:attribute|set_header)$/ ? 'NAME:VALUE' : 'VALUE';
+    my $form = $name =~ /^(?:attribute|set_header)$/ ? 'NAME:VALUE'
+             : $name =~ /^(?:fair_groups|content_deduplication)$/ ? 'on' : 'VALUE';
 
     is(logged("$start $name="),
        $may_be_empty{$key} ? 'loads'

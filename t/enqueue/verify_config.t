@@ -89,7 +89,7 @@ s github secret_file=good secret_file=good;           duplicate parameter "secre
 s github secret_file=good tolerance=1m;               with "github", use one of secret_file= in
 s github secret_file=good verify_token_file=good;     unknown parameter "verify_token_file="
 s stripe secret_file=good tolerance=0;                at least 1s
-s stripe secret_file=good tolerance=soon;             at least 1s
+s stripe secret_file=good tolerance=soon;             specify a time, such as 5m
 s standard secret_file=text;                          in base64
 s meta secret_file=good verify_token_file=nine;       only one token
 s twilio secret_file=good url=example.com;            what precedes

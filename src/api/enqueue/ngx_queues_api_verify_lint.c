@@ -90,9 +90,6 @@ ngx_queues_api_verify_lint(ngx_conf_t *cf, const char *parameter,
     } else if (first == '{') {
         flaw = "looks like JSON";
 
-    } else if (ngx_queues_api_lint_has(line, "\xef\xbb\xbf")) {
-        flaw = "has a byte order mark";
-
     } else if (ngx_queues_api_lint_is_assignment(*line)) {
         flaw = "looks like an assignment";
 
