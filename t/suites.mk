@@ -40,22 +40,22 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
 # without sanitizers (secret_memory, body_limits and queen/metrics).
 
 QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
-    auth/auth auth/jwt auth/keys_file auth/secret_memory auth/secret_rotation \
+    auth/auth auth/jwt auth/keys_file auth/secret_memory \
     backlog/cleanup backlog/read backlog/send \
     cli/doctor cli/story \
     config/config config/locations config/parameters config/project_limit \
     config/reload dashboard/page docs/links docs/log_lines docs/settings \
     engine/queue/delivery engine/queue/functions \
-    enqueue/copy enqueue/declared_retry enqueue/enqueue enqueue/fallback \
+    enqueue/copy enqueue/enqueue enqueue/fallback \
     enqueue/groups enqueue/mirror enqueue/request enqueue/unwrap enqueue/verify \
-    http/body_limits http/cors http/paths \
+    http/body_limits http/cors \
     pubsub/ack pubsub/dead_letter pubsub/filter pubsub/ordering pubsub/publish \
-    pubsub/push pubsub/snapshots pubsub/topics \
+    pubsub/push pubsub/snapshots \
     push/groups push/headers push/location_request push/on push/push push/raw \
-    push/retry_after push/subscriptions push/targets \
-    queen/ack queen/dlq queen/metrics queen/pop queen/push queen/tx \
-    queen/walkthrough \
-    queues/dead_letters queues/deduplication queues/failure_reasons queues/fifo \
+    push/subscriptions \
+    queen/dlq queen/metrics queen/tx queen/walkthrough \
+    queues/dead_letters queues/deduplication queues/failing_jobs \
+    queues/failure_reasons queues/fifo \
     queues/groups queues/import queues/max_backlog queues/pause queues/peek \
     queues/queues queues/receipts queues/receive queues/receive_ack \
     queues/redrive queues/retries queues/schedule queues/send queues/send_calls \

@@ -49,7 +49,7 @@ subtest 'groups at their limit wait quietly' => sub {
     cmp_ok($hook->most, '<=', 4, 'and the limit held throughout');
 };
 
-subtest 'a failing group does not stop another' => sub {
+subtest 'a failed delivery stops no group' => sub {
     my $hook = $push->subscribe(queue => { maxInFlightPerGroup => 1 }, batchSize => 1);
 
     $hook->update(retryPolicy => { delaysSeconds => [600] });
@@ -57,12 +57,12 @@ subtest 'a failing group does not stop another' => sub {
     $hook->send(messages(qw/bad bad/));
     $hook->wait(1);
     $hook->send(messages(qw/good good/));
-    $hook->wait(3);
-    ok(wait_for { $hook->counts eq '1 1 0' }, 'the waiting retry keeps its slot');
-    is(groups($hook->messages), 'bad good good', 'while the other group is delivered');
+    $hook->wait(4);
+    ok(wait_for { $hook->counts eq '0 1 0' }, 'only the retry is left');
+    is(groups($hook->messages), 'bad bad good good', 'its group and the other have gone on');
 
     wait_for { $hook->queue->post('/messages/run-now', {})->{json}{due} };
-    ok($hook->done, 'after run-now, the group continues');
+    ok($hook->done, 'after run-now, it is delivered');
 };
 
 $push->finish(allow => [qr/http 500|status 500/]);

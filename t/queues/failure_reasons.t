@@ -87,12 +87,17 @@ for my $kind (qw/standard fifo/) {
 
         $queue->fail(0, 'first', @first);
 
+        # A last attempt with a reason would be dead-lettered immediately.
+
+        limit_receives($queue, $dead, 3);
+
         my %again = map { $_->{body} => $_ } $queue->receive(maxMessages => 10);
 
         is($queue->fail(0, 'late', $first[0]), 'stale', 'an old handle');
         is($queue->dead_letter('late', $first[0]), 'stale', 'on both routes');
         is($queue->fail(600, $_, $again{b}), 'ok', "reason $_") for qw/one two/;
         is($queue->counts, '0 2 0', 'the timeout applies');
+        limit_receives($queue, $dead, 2);
         is($queue->visibility(0, values %again), 'ok ok', 'the handles still work');
         is_deeply(reasons($queue, $dead),
                   { a => 'visibility_timeout', b => 'worker: two' },

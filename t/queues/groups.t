@@ -131,17 +131,24 @@ subtest 'retries, dead letters and redrives' => sub {
     my ($first) = $queue->drain;
 
     $queue->fail(0, 'once', $first);
-    is(groups($queue->drain), '', 'a waiting retry keeps its slot');
+
+    my @next = $queue->drain;
+
+    is(join(' ', map { $_->{body} } @next), '2', 'a waiting retry holds no slot');
     is(run_now($queue)->{due}, 1, 'run-now');
+    is(groups($queue->drain), '', 'a due retry needs one');
+    $queue->ack(@next);
 
     my @retried = $queue->drain;
+
+    $queue->send(message('a', body => '3'));
 
     is(join(' ', map { @$_{qw/body receiveCount/} } @retried), '1 2', 'delivers only the retry');
     $queue->fail(0, 'twice', @retried);
 
     my @second = $queue->receive(waitSeconds => 20, maxMessages => 10);
 
-    is(join(' ', map { $_->{body} } @second), '2', 'its move frees the slot');
+    is(join(' ', map { $_->{body} } @second), '3', 'its move frees the slot');
     is(groups(@{ $dead->get('/messages')->{json}{messages} }), 'a', 'the dead letter has its group');
     is($dead->post('/redrive', {})->{json}{moved}, 1, 'it is redriven');
     is(groups($queue->drain), '', 'and waits for the slot');

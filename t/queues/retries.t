@@ -177,12 +177,12 @@ sub test_failure {
 
 sub test_last_attempt {
     my ($kind) = @_;
-    my ($queue) = queue_pair($server, $kind, policy(1000));
+    my ($queue, $dead) = queue_pair($server, $kind, policy(1000));
 
     send_all($queue, 'a');
     $queue->fail(600, 'bad', $queue->receive);
-    is(in_flight($queue), 'a running worker: bad', 'it has no next attempt');
-    is(run_now($queue)->{due}, 0, 'so it cannot run now');
+    is(in_flight($queue), '', 'it does not wait, whatever its timeout');
+    is(reason($dead->receive), 'worker: bad', 'it is a dead letter');
 
     return;
 }

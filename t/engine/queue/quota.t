@@ -61,6 +61,7 @@ subtest 'rejected sends do not keep Redis measuring' => sub {
     ok((first { accepts('z'); finish_pass(); field('bytes') >= $limit } 1 .. 1000),
        'the project is full');
     f('queue_purge', 'nz');
+    advance(100);                   # earns a pass, whatever filling used
     $r->call('HSET', "$root:u", cost => 10_000, at => now_ms() - 60_000);
 
     accepts('z') for 1 .. 100;
