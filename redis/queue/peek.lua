@@ -295,9 +295,9 @@ end
 -- peek: a page of the messages in one state.
 -- state: v visible, f in flight, w those of them that wait for a retry, d delayed.
 -- limit is at most 100.  cursor is empty at the start and at the end.  For retries,
--- see Scan.scan_results().  The packed
--- part is a receive reply with count and first in every word, 0 if never
--- received, and then the due time of a standard queue's delayed message.
+-- see Scan.scan_results().  The packed part is a receive reply with count and first
+-- in every word, 0 if never received, and then the due time of a standard queue's
+-- delayed message.
 -- Errors: NOQUEUE; LIMIT (invalid cursor).
 -- Cost: one scan step.
 function Peek.peek(root, args)

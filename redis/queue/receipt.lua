@@ -8,8 +8,7 @@ local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Limits, Settings = require('queue.limits'), require('queue.settings')
 local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local Groups, Totals = require('groups.groups'), require('queue.totals')
-local Waits = require('retries.waits')
-local Expiry = require('queue.expiry')
+local Expiry, Waits = require('queue.expiry'), require('retries.waits')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local concat, min = table.concat, math.min
 
@@ -183,8 +182,10 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
             end
 
             if limit then
-                table.insert(ids_by_state[moment <= now and 'due'
-                                          or (score or 0) > 0 and 'waiting' or 'running'], id)
+                local next_state = moment <= now and 'due'
+                                   or (score or 0) > 0 and 'waiting' or 'running'
+
+                table.insert(ids_by_state[next_state], id)
             end
 
             Lib.append_pair(moves, Lib.text(moment), id)

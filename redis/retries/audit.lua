@@ -132,7 +132,8 @@ end
 local function step(queue, indexed, now)
     local position = call('HGET', queue.hot, 'wa') or ''
     local due, _ = tonumber(position), nil
-    local cursor, rank = match(position, '^records (%d+)$'), match(position, '^index (%d+)$')
+    local cursor = match(position, '^records (%d+)$')
+    local rank = match(position, '^index (%d+)$')
 
     if due and due > now and due <= now + Waits.AUDIT_PERIOD then
         return false
