@@ -157,7 +157,8 @@ local function serve_group(queue, state, receive, group, count, held)
         return false
     end
 
-    local rest = receive.wanted - (held and min(count, receive.group_limit - held) or count)
+    local rest = receive.wanted
+                 - (held and min(count, receive.group_limit - held) or count)
     local has_retries, has_more
 
     receive.held[group] = held
