@@ -71,7 +71,9 @@ local function restore_turns(queue, phase, after, limit)
     local groups, is_parked = {}, phase == 'parked'
 
     for index = 1, STEP do
-        groups[index] = (is_parked and Groups.next_parked or Groups.next_waiting)(queue, after)
+        local next_group = is_parked and Groups.next_parked or Groups.next_waiting
+
+        groups[index] = next_group(queue, after)
 
         if not groups[index] then
             break
