@@ -46,7 +46,7 @@ sub ours {
     diag(<<"END_OF_HELP") if !$helped++;
 Kinds that t/docs/docs.t runs by itself are sh, nginx, keys, yaml, promql, and json behind
 the sh whose answer it is; text is not run. For all else add a
-line to \@elsewhere of t/lib/NgxQueues/Docs.pm: page, kind, a pattern of what the
+line to \@elsewhere in t/lib/NgxQueues/Docs/: page, kind, a pattern of what the
 block has, and the test that takes it from the page and runs it.
 END_OF_HELP
 

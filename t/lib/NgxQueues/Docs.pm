@@ -15,7 +15,7 @@ package NgxQueues::Docs;
 #     text     nothing: for what is only to be read
 #
 # All else, and what a page needs a flow of its own for, is run by the test that
-# @elsewhere names.
+# @elsewhere names. Its rules are in Docs/Features.pm, Operations.pm and Compatible.pm.
 
 use strict;
 use warnings;
@@ -23,83 +23,28 @@ use warnings;
 use Exporter 'import';
 use File::Find ();
 
+use NgxQueues::Docs::Compatible ();
+use NgxQueues::Docs::Features ();
+use NgxQueues::Docs::Operations ();
 use NgxQueues::Process 'slurp';
 
 our @EXPORT_OK = qw/pages blocks block elsewhere/;
 
 my $top = $NgxQueues::Process::top;
 
+my @parts = map { $_->() } \&NgxQueues::Docs::Features::rules,
+                           \&NgxQueues::Docs::Operations::rules,
+                           \&NgxQueues::Docs::Compatible::rules;
+
 # page, kind, what all such blocks have in them, the test that runs them
 
-our @elsewhere = (
-    (map { ([$_, 'sh', qr/./, 't/docs/run.t'], [$_, 'json', qr/./, 't/docs/run.t']) }
-         qw{README.md docs/guides/queues.md docs/guides/webhooks.md}),
-    ['docs/guides/replies.md', 'sh', qr/./, 't/docs/run.t'],
-    ['README.md', 'nginx', qr/reply=/, 't/docs/run.t'],
-    ['docs/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
-    ['docs/guides/sqs.md', 'sh', qr/./, 't/docs/guides_sqs.t'],
-    (map { ['docs/guides/enqueue.md', $_, qr/archive/, 't/enqueue/providers_client.t'] }
-         qw/sh nginx/),
-    (map { ['docs/guides/enqueue.md', $_, qr/./, 't/docs/run.t'] } qw/sh json/),
-    ['docs/install.md', 'sh', qr/./, 't/deb/packages.t'],
-    (map { ['docs/docker.md', $_, qr/./, 't/deb/image_compose.t'] } qw/sh yaml/),
-    ['docs/kubernetes.md', 'sh', qr/./, 't/deb/kubernetes.t'],
-    (map { ["docs/examples/$_/README.md", 'sh', qr/./, 't/docs/examples.t'] }
-         qw/one-server tls-http2 several-nodes two-hosts systemd/),
-    ['docs/directives.md', 'nginx', qr/./, 't/docs/directives.t'],
-    ['docs/security.md', 'sh', qr/head -n -1|worker(?:-new)?\.key/, 't/docs/examples.t'],
-    ['docs/operations.md', 'sh',
-     qr/appendonly no|rewrite-percentage 0|appendonlydir|\.backlog/, 't/docs/backup.t'],
-    ['docs/operations.md', 'sh', qr/--cluster import/, 't/compat/data.t'],
-    ['docs/operations.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
-    ['docs/security.md', 'redis', qr/^ACL SETUSER/, 't/redis/acl.t'],
-    ['docs/api/queues.md', 'http', qr/^EZGH-Signature/m, 't/docs/shapes.t'],
-    ['docs/api/queues.md', 'json', qr/"deliveryId"|"message_not_waiting"/,
-     't/docs/shapes.t'],
-    ['docs/api/queues.md', 'json', qr/"bodyLost"/, 't/docs/shapes.t'],
-    ['docs/api/queues.md', 'json', qr/"stepSeconds"/, 't/queues/stored_history.t'],
-    ['docs/api/queues.md', 'json', qr{text/csv}, 't/replies/pull.t'],
-    ['docs/api/queen.md', 'json', qr/"leaseId"|"noop"|"type"|"lease_expires_at"/,
-     't/docs/shapes.t'],
-    ['docs/api/queen.md', 'json', qr/"leaseTime"|"pagination"|"next"|"ready"/,
-     't/docs/shapes.t'],
-    ['docs/api/pubsub.md', 'json', qr/"error"|"updateMask"|"ackId"|"noWrapper"/,
-     't/docs/shapes.t'],
-    ['docs/api/pubsub.md', 'http', qr/^POST/, 't/docs/shapes.t'],
-    ['docs/api/pubsub.md', 'js', qr/^import /m, 't/pubsub/client.t'],
-    ['docs/api/pubsub.md', 'js', qr/^const \[\{ messageIds/m, 't/docs/shapes.t'],
-    ['docs/security.md', 'json', qr/"roles"/, 't/docs/shapes.t'],
-    (map { ["docs/guides/$_.md", 'hcl', qr/./, 't/docs/guides_terraform.t'] }
-         qw/sqs pubsub/),
-);
+our @elsewhere = map { @{ $_->{elsewhere} } } @parts;
 
 # what a page is to have before its first line: shell text, by page; and what
 # its broker has besides the three APIs
 
-our %before = (
-    'docs/api/sqs.md' => <<'END',
-read -r AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY _ </etc/nginx/queues.sqs
-AWS_ENDPOINT_URL_SQS=$URL
-: >run/sqs.env
-END
-    'docs/sizing.md' => <<'END',
-queuectl --project acme/shop queues create reminders
-queuectl --project acme/shop send reminders 'call back' --delay 2d
-END
-    'docs/troubleshooting.md' => <<'END',
-export QUEUES_PROJECT=acme/shop
-queuectl queues create orders-dead
-queuectl queues create orders --dead-letter-queue orders-dead --max-receive-count 5
-queuectl send orders job
-queuectl dead-letter "$(queuectl receive orders --json | jq -r .receiptHandle)" \
-    --reason 'card declined'
-END
-);
-our %server = (
-    'docs/api/sqs.md' => { http => 'queues_sqs_credentials /etc/nginx/queues.sqs;',
-                           locations => 'location = / { queues_sqs_api acme/shop; }' },
-    'docs/security.md' => { http => 'queues_jwt_key /etc/nginx/queues.jwt;' },
-);
+our %before = map { %{ $_->{before} } } @parts;
+our %server = map { %{ $_->{server} } } @parts;
 
 sub pages {
     my @pages = 'README.md';

@@ -1,0 +1,45 @@
+package NgxQueues::Docs::Operations;
+
+# How the examples are run in the pages about installation and operations.
+# NgxQueues::Docs describes the three tables.
+
+use strict;
+use warnings;
+
+my @elsewhere = (
+    ['docs/install.md', 'sh', qr/./, 't/deb/packages.t'],
+    (map { ['docs/docker.md', $_, qr/./, 't/deb/image_compose.t'] } qw/sh yaml/),
+    ['docs/kubernetes.md', 'sh', qr/./, 't/deb/kubernetes.t'],
+    (map { ["docs/examples/$_/README.md", 'sh', qr/./, 't/docs/examples.t'] }
+         qw/one-server tls-http2 several-nodes two-hosts systemd/),
+    ['docs/security.md', 'sh', qr/head -n -1|worker(?:-new)?\.key/, 't/docs/examples.t'],
+    ['docs/operations.md', 'sh',
+     qr/appendonly no|rewrite-percentage 0|appendonlydir|\.backlog/, 't/docs/backup.t'],
+    ['docs/operations.md', 'sh', qr/--cluster import/, 't/compat/data.t'],
+    ['docs/operations.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
+    ['docs/security.md', 'redis', qr/^ACL SETUSER/, 't/redis/acl.t'],
+    ['docs/security.md', 'json', qr/"roles"/, 't/docs/shapes.t'],
+);
+
+my %before = (
+    'docs/sizing.md' => <<'END',
+queuectl --project acme/shop queues create reminders
+queuectl --project acme/shop send reminders 'call back' --delay 2d
+END
+    'docs/troubleshooting.md' => <<'END',
+export QUEUES_PROJECT=acme/shop
+queuectl queues create orders-dead
+queuectl queues create orders --dead-letter-queue orders-dead --max-receive-count 5
+queuectl send orders job
+queuectl dead-letter "$(queuectl receive orders --json | jq -r .receiptHandle)" \
+    --reason 'card declined'
+END
+);
+
+my %server = (
+    'docs/security.md' => { http => 'queues_jwt_key /etc/nginx/queues.jwt;' },
+);
+
+sub rules { return { elsewhere => \@elsewhere, before => \%before, server => \%server } }
+
+1;
