@@ -212,7 +212,8 @@ ngx_queues_auth_oidc_token(ngx_queues_conf_main_t *qmcf, ngx_str_t *email,
         != NGX_OK)
     {
         ngx_log_error(NGX_LOG_ERR, pool->log, 0,
-                      "could not sign an OIDC token");
+                      "could not sign an OIDC token; "
+                      "check \"queues_oidc_key\"");
         return NGX_ERROR;
     }
 

@@ -217,7 +217,8 @@ ngx_queues_conf_merge_fallback(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
             ngx_log_error(NGX_LOG_WARN, cf->log, 0,
                           "\"error_page %i %V\" has no effect in location "
                           "\"%V\": \"queues_enqueue\" never passes on a "
-                          "request that fails authentication or a rate limit",
+                          "request that fails authentication or a rate limit; "
+                          "remove this status from \"error_page\"",
                           page[i].status, &page[i].value.value, &clcf->name);
         }
     }

@@ -172,7 +172,7 @@ ngx_queues_conf_resolve_seed(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis,
     ngx_log_error(NGX_LOG_WARN, cf->log, 0,
                   "host not found in \"queues_redis %V\": %s until "
                   "\"resolver\" finds it (without /etc/hosts or search "
-                  "domains)", &server->url,
+                  "domains); check the name for a typo", &server->url,
                   redis->nseeds > 1 ? "it is skipped" : "requests get 503");
 
     return NGX_OK;

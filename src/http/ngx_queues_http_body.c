@@ -281,7 +281,8 @@ ngx_queues_http_body_resume(ngx_event_t *ev)
     if (ev->timedout) {
         ngx_log_error(NGX_LOG_ERR, op->request->connection->log, 0,
                       "request timed out waiting for memory: "
-                      "queues_worker_buffer_limit of %uz bytes is reached",
+                      "queues_worker_buffer_limit of %uz bytes is reached; "
+                      "check Redis latency, or raise the limit",
                       waiter->limit);
 
         op->body_status = NGX_QUEUES_HTTP_BODY_BUSY;
@@ -414,7 +415,8 @@ ngx_queues_http_body_copy(ngx_http_request_t *r, u_char *p)
 
         if (n == NGX_ERROR || n != b->file_last - b->file_pos) {
             ngx_log_error(NGX_LOG_CRIT, r->connection->log, 0,
-                          "request body could not be read from \"%V\"",
+                          "request body could not be read from \"%V\"; check "
+                          "the disk of \"client_body_temp_path\"",
                           &b->file->name);
             return NGX_ERROR;
         }

@@ -370,8 +370,7 @@ ngx_queues_redis_calls_log(ngx_queues_redis_calls_t *calls,
 
     calls->logged = ngx_time();
 
-    ngx_log_error(level, &calls->link->log, 0, "%s: \"%V\"",
-                  ngx_queues_redis_result_text(rc), str);
+    ngx_queues_redis_error_log(level, &calls->link->log, rc, str);
 }
 
 

@@ -8,7 +8,8 @@ static void ngx_queues_redis_link_connect_handler(ngx_event_t *ev);
 static void ngx_queues_redis_link_connected(ngx_queues_redis_link_t *l);
 
 
-static const char  ngx_queues_redis_link_refused[] = "cannot connect";
+static const char  ngx_queues_redis_link_refused[] =
+    "cannot connect; check that Redis is running and reachable";
 
 
 void
@@ -27,7 +28,9 @@ ngx_queues_redis_link_connect(ngx_queues_redis_link_t *l)
     }
 
     if (l->peers.naddrs == 0) {
-        ngx_queues_redis_link_lost(l, 0, "the Redis host name is not resolved");
+        ngx_queues_redis_link_lost(l, 0,
+                                   "the Redis host name is not resolved; check "
+                                   "the name and \"resolver\"");
         return;
     }
 
@@ -75,7 +78,9 @@ ngx_queues_redis_link_connect(ngx_queues_redis_link_t *l)
     l->reader = c->pool ? ngx_queues_redis_reader_create(&l->log) : NULL;
 
     if (l->reader == NULL) {
-        ngx_queues_redis_link_lost(l, 0, "cannot prepare the connection");
+        ngx_queues_redis_link_lost(l, 0,
+                                   "cannot prepare the connection; the node is "
+                                   "out of memory");
         return;
     }
 
@@ -164,7 +169,9 @@ ngx_queues_redis_link_connected(ngx_queues_redis_link_t *l)
     c = l->connection;
 
     if (ngx_tcp_nodelay(c) != NGX_OK) {
-        ngx_queues_redis_link_lost(l, 0, "cannot prepare the connection");
+        ngx_queues_redis_link_lost(l, 0,
+                                   "cannot prepare the connection; an earlier "
+                                   "line gives the cause");
         return;
     }
 

@@ -9,6 +9,16 @@ typedef struct {
 } ngx_queues_redis_error_t;
 
 
+typedef struct {
+    const char                 *text;       /* the cause, then the fix */
+    size_t                      cause_len;
+} ngx_queues_redis_reason_t;
+
+
+#define ngx_queues_redis_reason(rc, cause, fix)                               \
+    [NGX_QUEUES_REDIS_##rc] = { cause fix, sizeof(cause) - 1 }
+
+
 static ngx_uint_t ngx_queues_redis_error_has(ngx_str_t *str, const char *text);
 
 
@@ -36,31 +46,52 @@ static ngx_queues_redis_error_t  ngx_queues_redis_errors[] = {
 };
 
 
-static const char  *ngx_queues_redis_texts[] = {
-    [NGX_QUEUES_REDIS_OK] = "success",
-    [NGX_QUEUES_REDIS_APP] = "rejected by the function",
-    [NGX_QUEUES_REDIS_DOWN] = "no connection to Redis",
-    [NGX_QUEUES_REDIS_LOST] = "connection to Redis lost, outcome unknown",
-    [NGX_QUEUES_REDIS_TIMEOUT] =
-                           "Redis timed out, outcome unknown",
-    [NGX_QUEUES_REDIS_REPLICAS] =
-                           "stored, but too few replicas confirmed it in time",
-    [NGX_QUEUES_REDIS_LOADING] = "Redis is loading its data",
-    [NGX_QUEUES_REDIS_READONLY] = "Redis is a read-only replica",
-    [NGX_QUEUES_REDIS_OOM] = "Redis is out of memory",
-    [NGX_QUEUES_REDIS_BUSY] = "Redis is busy running a script",
-    [NGX_QUEUES_REDIS_MISCONF] = "Redis cannot persist its data",
-    [NGX_QUEUES_REDIS_NOREPLICAS] = "Redis has too few replicas",
-    [NGX_QUEUES_REDIS_NOAUTH] = "Redis authentication failed",
-    [NGX_QUEUES_REDIS_NOPERM] = "the Redis user lacks a permission",
-    [NGX_QUEUES_REDIS_MASTERDOWN] = "the Redis replica has lost its primary",
-    [NGX_QUEUES_REDIS_MOVED] =
-                   "Redis is a cluster node; set queues_redis_mode cluster",
-    [NGX_QUEUES_REDIS_ASK] = "the project is migrating to another shard",
-    [NGX_QUEUES_REDIS_CLUSTERDOWN] = "the Redis cluster is down",
-    [NGX_QUEUES_REDIS_TRYAGAIN] = "temporary Redis error",
-    [NGX_QUEUES_REDIS_SCRIPT] = "function failed in Redis",
-    [NGX_QUEUES_REDIS_OTHER] = "error from Redis"
+static const ngx_queues_redis_reason_t  ngx_queues_redis_reasons[] = {
+    ngx_queues_redis_reason(OK, "success", ""),
+    ngx_queues_redis_reason(APP, "rejected by the function", ""),
+    ngx_queues_redis_reason(DOWN, "no connection to Redis",
+        "; an earlier line gives the cause"),
+    ngx_queues_redis_reason(LOST, "connection to Redis lost, outcome unknown",
+        "; check whether Redis restarted"),
+    ngx_queues_redis_reason(TIMEOUT, "Redis timed out, outcome unknown",
+        "; check Redis latency"),
+    ngx_queues_redis_reason(REPLICAS,
+        "stored, but too few replicas confirmed it in time",
+        "; check the replicas"),
+    ngx_queues_redis_reason(LOADING, "Redis is loading its data",
+        "; wait until it has finished"),
+    ngx_queues_redis_reason(READONLY, "Redis is a read-only replica",
+        "; unless a failover is in progress, point queues_redis at the "
+        "primary"),
+    ngx_queues_redis_reason(OOM, "Redis is out of memory",
+        "; drain or purge queues, or raise maxmemory"),
+    ngx_queues_redis_reason(BUSY, "Redis is busy running a script",
+        "; wait, or stop another application's script with SCRIPT KILL"),
+    ngx_queues_redis_reason(MISCONF, "Redis cannot persist its data",
+        "; check whether its disk is full or has failed"),
+    ngx_queues_redis_reason(NOREPLICAS, "Redis has too few replicas",
+        "; restore them, or lower min-replicas-to-write"),
+    ngx_queues_redis_reason(NOAUTH, "Redis authentication failed",
+        "; check queues_redis_user and the password, then reload nginx"),
+    ngx_queues_redis_reason(NOPERM, "the Redis user lacks a permission",
+        "; compare its ACL with docs/security.md"),
+    ngx_queues_redis_reason(MASTERDOWN,
+        "the Redis replica has lost its primary",
+        "; unless a failover is in progress, point queues_redis at the "
+        "primary"),
+    ngx_queues_redis_reason(MOVED,
+        "Redis is a cluster node; set queues_redis_mode cluster", ""),
+    ngx_queues_redis_reason(ASK, "the project is migrating to another shard",
+        "; if the migration was interrupted, finish it as in "
+        "docs/operate/cluster.md, never with \"redis-cli --cluster fix\""),
+    ngx_queues_redis_reason(CLUSTERDOWN, "the Redis cluster is down",
+        "; restore a majority of the primaries, and set "
+        "\"cluster-require-full-coverage no\""),
+    ngx_queues_redis_reason(TRYAGAIN, "temporary Redis error",
+        "; functions were flushed repeatedly, or cluster nodes disagree about "
+        "a slot"),
+    ngx_queues_redis_reason(SCRIPT, "function failed in Redis", ""),
+    ngx_queues_redis_reason(OTHER, "error from Redis", "")
 };
 
 
@@ -106,7 +137,18 @@ ngx_queues_redis_error_parse(ngx_str_t *str)
 const char *
 ngx_queues_redis_result_text(ngx_queues_redis_result_e rc)
 {
-    return ngx_queues_redis_texts[rc];
+    return ngx_queues_redis_reasons[rc].text;
+}
+
+
+void
+ngx_queues_redis_error_log(ngx_uint_t level, ngx_log_t *log,
+    ngx_queues_redis_result_e rc, ngx_str_t *error)
+{
+    const ngx_queues_redis_reason_t *reason = &ngx_queues_redis_reasons[rc];
+
+    ngx_log_error(level, log, 0, "%*s: \"%V\"%s", reason->cause_len,
+                  reason->text, error, reason->text + reason->cause_len);
 }
 
 

@@ -19,6 +19,10 @@ ngx_queues_redis_result_e ngx_queues_redis_error_parse(ngx_str_t *str);
 const char *ngx_queues_redis_error_explain(ngx_queues_redis_reply_t *reply,
     const char *denied, const char *unsupported);
 
+/* Logs the cause of rc, the error as Redis sent it, and then the fix. */
+void ngx_queues_redis_error_log(ngx_uint_t level, ngx_log_t *log,
+    ngx_queues_redis_result_e rc, ngx_str_t *error);
+
 /* This Redis is not the primary, or not any more: look for it again. */
 ngx_uint_t ngx_queues_redis_error_moved_on(ngx_queues_redis_result_e rc);
 

@@ -91,7 +91,10 @@ ngx_queues_redis_handshake_reply(ngx_queues_redis_link_t *l,
                        ngx_queues_redis_result_text(NGX_QUEUES_REDIS_READONLY));
 
         } else {
-            ngx_queues_redis_link_drop(l, "the sentinel names a replica");
+            ngx_queues_redis_link_drop(l,
+                                       "the sentinel names a replica; unless a "
+                                       "failover is in progress, check "
+                                       "\"sentinel monitor\"");
         }
 
     } else {
@@ -177,7 +180,9 @@ ngx_queues_redis_handshake_upload_expired(ngx_queues_redis_link_t *l)
 
     ngx_log_error(NGX_LOG_ERR, &l->log, 0,
                   "the upload of function library %V (%uz bytes) took more "
-                  "than %M ms", &l->conf->library_name, l->conf->library.len,
+                  "than %M ms; the network is slow, so the worker retries with "
+                  "a longer timeout",
+                  &l->conf->library_name, l->conf->library.len,
                   l->upload_timeout);
 
     l->upload_timeout = ngx_min(2 * l->upload_timeout,

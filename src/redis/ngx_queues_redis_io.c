@@ -100,7 +100,9 @@ ngx_queues_redis_command_t *
 ngx_queues_redis_link_replied(ngx_queues_redis_link_t *l)
 {
     if (ngx_queue_empty(&l->sent)) {
-        ngx_queues_redis_link_drop(l, "unsolicited reply");
+        ngx_queues_redis_link_drop(l,
+                                   "unsolicited reply; check that the server "
+                                   "is Redis");
         return NULL;
     }
 
@@ -281,13 +283,17 @@ ngx_queues_redis_link_read_handler(ngx_event_t *rev)
         }
 
         if (n == 0) {
-            ngx_queues_redis_link_lost(l, 0, "closed by Redis");
+            ngx_queues_redis_link_lost(l, 0,
+                                       "closed by Redis; it may have "
+                                       "restarted, or reached maxclients, "
+                                       "timeout or an output buffer limit");
             return;
         }
 
         if (ngx_queues_redis_link_feed(l, n) != NGX_OK) {
             ngx_log_error(NGX_LOG_ERR, &l->log, 0,
-                          "unexpected bytes from Redis: %s",
+                          "unexpected bytes from Redis: %s; the server is not "
+                          "Redis, or only one side uses TLS",
                           ngx_queues_redis_reader_error(l->reader));
             ngx_queues_redis_link_lost(l, 0, "protocol error");
             return;
@@ -303,7 +309,9 @@ ngx_queues_redis_link_read_handler(ngx_event_t *rev)
 wait:
 
     if (ngx_handle_read_event(rev, 0) != NGX_OK) {
-        ngx_queues_redis_link_lost(l, 0, "cannot register the socket event");
+        ngx_queues_redis_link_lost(l, 0,
+                                   "cannot register the socket event; an "
+                                   "earlier line gives the cause");
     }
 }
 

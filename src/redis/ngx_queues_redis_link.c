@@ -145,7 +145,8 @@ ngx_queues_redis_link_limit_handler(ngx_event_t *ev)
     }
 
     ngx_queues_redis_link_lost(l, NGX_ETIMEDOUT,
-                               "queues_redis_connect_timeout expired");
+                               "queues_redis_connect_timeout expired; check "
+                               "that Redis is running and reachable");
 }
 
 

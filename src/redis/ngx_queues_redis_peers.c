@@ -69,7 +69,8 @@ ngx_queues_redis_peers_handler(ngx_resolver_ctx_t *ctx)
 
     if (ctx->state) {
         ngx_log_error(NGX_LOG_WARN, &l->log, 0,
-                      "%V could not be resolved (%i: %s)",
+                      "%V could not be resolved (%i: %s); the last known "
+                      "addresses, if any, are used",
                       &ctx->name, ctx->state,
                       ngx_resolver_strerror(ctx->state));
 

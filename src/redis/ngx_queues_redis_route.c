@@ -89,7 +89,8 @@ ngx_queues_redis_call(const char *function, ngx_str_t *key, ngx_str_t *args,
 
     if (library->len + 1 + len > NGX_QUEUES_REDIS_NAME_MAX) {
         ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                      "Redis function name \"%s\" is too long", function);
+                      "Redis function name \"%s\" is too long; report this as "
+                      "a bug", function);
         return NGX_ERROR;
     }
 

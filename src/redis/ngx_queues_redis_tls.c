@@ -78,7 +78,8 @@ ngx_queues_redis_tls_server_name(ngx_connection_t *c,
 
     if (SSL_set_tlsext_host_name(c->ssl->connection, (char *) name) == 0) {
         ngx_ssl_error(NGX_LOG_ERR, c->log, 0,
-                      "SSL_set_tlsext_host_name(\"%s\") failed", name);
+                      "SSL_set_tlsext_host_name(\"%s\") failed; OpenSSL "
+                      "rejected the host name", name);
         return NGX_ERROR;
     }
 
@@ -95,7 +96,10 @@ ngx_queues_redis_tls_handler(ngx_connection_t *c)
     ngx_str_t  host;
 
     if (!c->ssl->handshaked) {
-        ngx_queues_redis_link_lost(l, 0, "TLS handshake failed");
+        ngx_queues_redis_link_lost(l, 0,
+                                   "TLS handshake failed; check that the port "
+                                   "uses TLS, and whether Redis requires a "
+                                   "client certificate");
         return;
     }
 

@@ -384,13 +384,14 @@ ngx_queues_redis_wake_error(ngx_queues_redis_link_t *l, ngx_str_t *text)
     if (rc == NGX_QUEUES_REDIS_MISCONF || rc == NGX_QUEUES_REDIS_BUSY
         || ngx_queues_redis_error_moved_on(rc))
     {
-        ngx_log_error(NGX_LOG_ERR, &l->log, 0, "%s: \"%V\"",
-                      ngx_queues_redis_result_text(rc), text);
+        ngx_queues_redis_error_log(NGX_LOG_ERR, &l->log, rc, text);
         return;
     }
 
     ngx_log_error(NGX_LOG_ERR, &l->log, 0,
-                  "could not subscribe to wake-up notifications: \"%V\"", text);
+                  "could not subscribe to wake-up notifications: \"%V\"; check "
+                  "that the Redis user has +ssubscribe and &ngxq:* (meanwhile, "
+                  "long polls can miss new messages)", text);
 }
 
 

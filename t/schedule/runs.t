@@ -135,7 +135,7 @@ subtest 'after downtime, only the latest run is sent' => sub {
     queue(client(), 'jobs');
 
     is_deeply([ runs('jobs') ], [ rfc3339($now) ], 'one message');
-    like(logs(), qr/"tick" of queue "acme.shop.jobs" missed runs before \S+: 99$/m,
+    like(logs(), qr/"tick" of queue "acme.shop.jobs" missed runs before \S+: 99; all nodes/,
          'the others are logged');
     is(counted('missed'), 99, 'and counted');
 };

@@ -132,7 +132,8 @@ ngx_queues_api_query_warn(ngx_queues_api_t *api, const ngx_str_t *name,
     const char *reason)
 {
     ngx_log_error(NGX_LOG_WARN, api->op->request->connection->log, 0,
-                  "query parameter \"%V\" was not applied as given: %s",
+                  "query parameter \"%V\" was not applied as given: %s; "
+                  "correct the client's query string",
                   name, reason);
 }
 

@@ -36,6 +36,19 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
         [NGX_QUEUES_BASE_INVALID] = "the signature or token matches no secret"
     };
 
+    /* for the operator, so they are not in the response */
+
+    static const char  *fixes[NGX_QUEUES_BASE_NREJECTIONS] = {
+        [NGX_QUEUES_BASE_UNSIGNED] =
+            "check that the provider has a secret for this endpoint and uses "
+            "this scheme",
+        [NGX_QUEUES_BASE_STALE] =
+            "check this node's clock, \"tolerance=\" and \"time_unit=\"",
+        [NGX_QUEUES_BASE_INVALID] =
+            "check the secret, and reload nginx if it changed; if the URL is "
+            "signed, check \"url=\""
+    };
+
     ngx_queues_stat_add(unverified[verdict], 1);
 
     if (ngx_abs(ngx_time() - signature->logged[verdict])
@@ -51,8 +64,8 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
 
         ngx_log_error(NGX_LOG_WARN, &log, 0,
                       "\"queues_signature %V\" rejected a request from %V for "
-                      "\"%V\": %s", &signature->name, &c->addr_text,
-                      &conf->address.path, causes[verdict]);
+                      "\"%V\": %s; %s", &signature->name, &c->addr_text,
+                      &conf->address.path, causes[verdict], fixes[verdict]);
     }
 
     ngx_queues_api_error(api, NGX_QUEUES_API_UNAUTHENTICATED, NULL,

@@ -163,7 +163,9 @@ ngx_queues_api_pubsub_read_config(ngx_queues_api_t *api, ngx_str_t *config,
 
     if (ngx_queues_base_json_parse(&text, &in.value, &error) != NGX_OK) {
         ngx_log_error(NGX_LOG_ALERT, api->op->request->connection->log, 0,
-                      "the Redis record of \"%V\" is not JSON: %s",
+                      "the Redis record of \"%V\" is not JSON: %s; unless "
+                      "another program changed the ngxq:* keys, report this as "
+                      "a bug",
                       &api->queue, error);
 
         ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,

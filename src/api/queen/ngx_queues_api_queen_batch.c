@@ -222,7 +222,8 @@ ngx_queues_api_queen_step_error(ngx_queues_api_t *api,
     }
 
     ngx_log_error(NGX_LOG_ERR, api->op->request->connection->log, 0,
-                  "ack batch failed after %ui items: %s", applied,
+                  "ack batch failed after %ui items: %s (the client must "
+                  "resend the batch)", applied,
                   result->reason ? result->reason : "rejected");
 
     ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,

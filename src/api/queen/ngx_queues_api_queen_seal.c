@@ -143,7 +143,8 @@ ngx_queues_api_queen_unseal(ngx_queues_api_t *api, ngx_str_t *payload)
 
     ngx_log_error(NGX_LOG_ERR, api->op->request->connection->log, 0,
                   "cannot decrypt a payload of \"%V\": restore its secret in "
-                  "\"queues_secret_file\"", &api->project);
+                  "\"queues_secret_file\" (the consumer got ciphertext)",
+                  &api->project);
 
     return NGX_OK;
 }

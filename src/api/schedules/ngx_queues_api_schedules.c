@@ -149,7 +149,8 @@ ngx_queues_api_schedule_done(void *data, ngx_queues_store_result_t *result)
     if (is_ahead && !schedule->logged_clock) {
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "schedule %V sends no runs for %L seconds, because "
-                      "Redis's clock went back; to restart it now, rename it",
+                      "Redis's clock went back; to restart it now, rename it, "
+                      "which can repeat runs",
                       &schedule->label, reply->through - reply->now_ms / 1000);
     }
 
@@ -247,7 +248,8 @@ ngx_queues_api_schedule_report(ngx_queues_api_schedule_t *schedule,
         ngx_queues_stat_add(runs[NGX_QUEUES_STAT_RUN_MISSED], missed);
 
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
-                      "schedule %V missed runs before %V: %s%L",
+                      "schedule %V missed runs before %V: %s%L; all nodes or "
+                      "Redis were down, or the queue rejected the runs",
                       &schedule->label, &time,
                       !cron->every && missed == NGX_QUEUES_BASE_CRON_COUNT_MAX
                       ? "at least " : "", missed);
@@ -258,7 +260,8 @@ ngx_queues_api_schedule_report(ngx_queues_api_schedule_t *schedule,
 
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "schedule %V skipped the run of %V: the previous message "
-                      "is still in the queue", &schedule->label, &time);
+                      "is still in the queue; if this repeats, check the "
+                      "queue's consumers", &schedule->label, &time);
         return;
     }
 

@@ -139,7 +139,7 @@ ngx_queues_push_exit(ngx_cycle_t *cycle)
         ngx_log_error(NGX_LOG_ALERT, cycle->log, 0,
                       "push state leaked at worker exit: %ui attempts, %ui of "
                       "%ui slots, %ui claims, %ui settlements, %ui "
-                      "subscriptions",
+                      "subscriptions; report this as a bug",
                       n,
                       ngx_queues_push_slots_taken(NGX_QUEUES_PUSH_SLOT_ATTEMPT),
                       engine->slow,

@@ -218,7 +218,7 @@ ngx_queues_push_job_claimed(ngx_queues_push_job_t *job,
 
         ngx_log_error(level, ngx_cycle->log, 0,
                       "could not claim messages for subscription \"%V\" of "
-                      "\"%V\": %s",
+                      "\"%V\": %s (retried automatically)",
                       &job->config->name, &job->project->root, job->problem);
 
         ngx_queues_push_job_pause(job);

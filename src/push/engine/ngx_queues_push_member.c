@@ -182,7 +182,8 @@ ngx_queues_push_member_done(void *data, ngx_queues_store_result_t *result)
                                               ngx_queues_store_reason(result)))
         {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                          "worker could not register for push delivery: %s",
+                          "worker could not register for push delivery: %s "
+                          "(other workers take over)",
                           m->problem);
         }
 

@@ -181,7 +181,7 @@ ngx_queues_push_settle_later(ngx_queues_push_delivery_t *d,
 
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "could not record the result of delivery %*s for \"%V\" "
-                      "of \"%V\": %s",
+                      "of \"%V\": %s (its messages will be redelivered)",
                       (size_t) NGX_QUEUES_BASE_UUID_LEN, d->uuid,
                       &d->config->name, &d->project->root,
                       reason);

@@ -254,7 +254,8 @@ ngx_queues_push_sync_failed(ngx_queues_push_project_t *p,
 
         if (ngx_queues_push_is_new_problem(&p->problem, reason)) {
             ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                          "could not renew the push lease for \"%V\": %s",
+                          "could not renew the push lease for \"%V\": %s "
+                          "(other workers take over)",
                           &p->root, reason);
         }
 

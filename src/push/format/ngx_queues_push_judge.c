@@ -140,7 +140,8 @@ ngx_queues_push_judge_pause(ngx_queues_push_delivery_t *d)
 
     ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                   "pausing subscription \"%V\" of \"%V\": its endpoint "
-                  "returned %ui, which is in \"pauseOn\"",
+                  "returned %ui, which is in \"pauseOn\"; fix the endpoint, "
+                  "then resume the subscription",
                   &d->config->name, &d->config->queue, d->status);
 
     (void) ngx_queues_store_subscription_state(&d->project->root, &edit,

@@ -115,7 +115,7 @@ ngx_queues_push_resign_skip(ngx_queues_push_delivery_t *d, const char *reason)
 
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "message %*s of \"%V\" gets no fresh signature or token "
-                      "for target \"%V\": %s",
+                      "for target \"%V\": %s (it is delivered as stored)",
                       (size_t) NGX_QUEUES_BASE_UUID_LEN, d->messages[0].id,
                       &d->config->queue, &d->config->target->name, reason);
     }

@@ -42,7 +42,9 @@ ngx_queues_push_background_init(ngx_cycle_t *cycle)
         || fcntl(s[1], F_SETFD, FD_CLOEXEC) == -1)
     {
         ngx_log_error(NGX_LOG_ALERT, cycle->log, ngx_socket_errno,
-                      "cannot create a socket pair for push deliveries");
+                      "cannot create a socket pair for push deliveries; raise "
+                      "\"worker_rlimit_nofile\" or the system's limit on open "
+                      "files");
         return NGX_ERROR;
     }
 

@@ -419,7 +419,9 @@ ngx_queues_redis_fence_update(ngx_queues_redis_shard_t *shard)
     if (ngx_queues_redis_verdict_wanted(verdict) < wanted) {
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "sends no longer wait for a failed replica of Redis "
-                      "primary %V: %ui of %ui are in sync",
+                      "primary %V: %ui of %ui are in sync; restore the "
+                      "replica, because a failover to it loses messages until "
+                      "it has caught up",
                       &shard->node->address,
                       ngx_queues_redis_replicas_census(&verdict->replicas)
                           .confirming,
@@ -502,7 +504,8 @@ ngx_queues_redis_fence_log_calls(ngx_queues_redis_shard_t *shard)
     ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                   "Redis primary %V is fenced because it may have been "
                   "replaced: only %ui of %ui known replicas follow it, and too "
-                  "few %s confirm it; its requests get 503",
+                  "few %s confirm it; its requests get 503; restore the "
+                  "network or those servers",
                   &shard->node->address,
                   ngx_queues_redis_replicas_census(&verdict->replicas)
                       .following,
@@ -524,7 +527,8 @@ ngx_queues_redis_fence_log_sends(ngx_queues_redis_shard_t *shard)
 
     ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                   "sends to Redis primary %V get 503 until the %s confirm that "
-                  "it has not been replaced", &shard->node->address,
+                  "it has not been replaced; if this lasts, run \"queuectl "
+                  "doctor\"", &shard->node->address,
                   ngx_queues_redis_mode_is(SENTINEL) ? "sentinels"
                                                      : "primaries");
 }

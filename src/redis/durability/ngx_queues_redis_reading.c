@@ -308,7 +308,8 @@ ngx_queues_loss_info_done(void *data, ngx_queues_redis_result_e rc,
 
     ngx_log_error(NGX_LOG_ERR, &reading->link->log, 0,
                   "data loss: Redis went back to an earlier state and lacks "
-                  "about %L of the messages that this node accepted", lost);
+                  "about %L of the messages that this node accepted; see "
+                  "docs/troubleshooting.md", lost);
 
 done:
 

@@ -144,7 +144,8 @@ ngx_queues_store_decode_raw(const ngx_queues_function_t *function,
 
     if (ngx_queues_decode_reply(&call, reply, &result) != NGX_OK) {
         ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                      "unexpected reply from a Redis function");
+                      "unexpected reply from a Redis function; unless another "
+                      "program changed the ngxq:* keys, report this as a bug");
         return NULL;
     }
 
@@ -263,7 +264,8 @@ ngx_queues_store_call_reply(ngx_queues_store_call_t *call,
 
     if (call->parse(call, reply, result) != NGX_OK) {
         ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                      "unexpected reply from a Redis function");
+                      "unexpected reply from a Redis function; unless another "
+                      "program changed the ngxq:* keys, report this as a bug");
 
         result->code = NGX_QUEUES_STORE_UNAVAILABLE;
         result->reason = "unexpected reply";
@@ -404,7 +406,9 @@ ngx_queues_store_call_late(ngx_queues_store_call_t *call,
 
         if (call->parse(call, reply, &result) != NGX_OK) {
             ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                          "unexpected late reply from a Redis function");
+                          "unexpected late reply from a Redis function; unless "
+                          "another program changed the ngxq:* keys, report "
+                          "this as a bug");
 
         } else if (call->late) {
             call->late(call, &result);
@@ -465,7 +469,9 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
     }
 
     ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                  "unknown error from a Redis function: \"%V\"", text);
+                  "unknown error from a Redis function: \"%V\"; unless another "
+                  "program changed the ngxq:* keys, report this as a bug",
+                  text);
 
     result->code = NGX_QUEUES_STORE_UNAVAILABLE;
     result->reason = "unknown error";

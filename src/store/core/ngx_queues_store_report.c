@@ -29,9 +29,11 @@ static ngx_queues_store_failure_t  ngx_queues_store_failures[] = {
     { ngx_string("DAMAGED "), NGX_QUEUES_STORE_UNAVAILABLE,
       .reason = "damaged data" },
     { ngx_string("FULL "), NGX_QUEUES_STORE_UNAVAILABLE,
-      .reason = "Redis is out of memory", .full = 1 },
+      .reason = "Redis is out of memory; drain or purge queues, or raise "
+                "maxmemory", .full = 1 },
     { ngx_string("RESERVE "), NGX_QUEUES_STORE_UNAVAILABLE,
-      .reason = "Redis is nearly out of memory", .reserve = 1 },
+      .reason = "Redis is nearly out of memory; drain or purge queues, or "
+                "raise maxmemory", .reserve = 1 },
     { ngx_string("QUEUEFULL "), NGX_QUEUES_STORE_QUEUE_FULL,
       .reason = "the queue is full" },
     { ngx_string("PROJECTLIMIT "), NGX_QUEUES_STORE_PROJECT_LIMIT,
@@ -243,7 +245,8 @@ ngx_queues_store_background_done(void *action,
     logged_action = action;
 
     ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
-                  "background call to %s failed for \"%V\": %s",
+                  "background call to %s failed for \"%V\": %s (the call is "
+                  "repeated later, or a lease expires in its place)",
                   action, result->root, ngx_queues_store_reason(result));
 }
 

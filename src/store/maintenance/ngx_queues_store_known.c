@@ -52,7 +52,8 @@ static void
 ngx_queues_store_known_failed(const char *reason)
 {
     ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                  "could not register projects for metrics: %s", reason);
+                  "could not register projects for metrics: %s (metrics omit "
+                  "new projects until a retry succeeds)", reason);
 }
 
 

@@ -56,7 +56,8 @@ static void
 ngx_queues_store_note_failed(const char *reason)
 {
     ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                  "could not update the maintenance schedule: %s", reason);
+                  "could not update the maintenance schedule: %s (expiry and "
+                  "dead-lettering may be late in idle projects)", reason);
 }
 
 

@@ -92,7 +92,8 @@ ngx_queues_store_registry_cursor(ngx_str_t *cursor)
 
     if (cursor->len > sizeof(reg->text)) {
         ngx_log_error(NGX_LOG_ALERT, ngx_cycle->log, 0,
-                      "unexpected reply from a Redis function");
+                      "unexpected reply from a Redis function; unless another "
+                      "program changed the ngxq:* keys, report this as a bug");
         return NGX_ERROR;
     }
 
@@ -183,7 +184,8 @@ ngx_queues_store_registry_failed(const char *reason)
     ngx_add_timer(&reg->timer, ms);
 
     ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                  "could not read the maintenance schedule: %s", reason);
+                  "could not read the maintenance schedule: %s (expiry and "
+                  "dead-lettering may be late in idle projects)", reason);
 }
 
 

@@ -127,9 +127,9 @@ ngx_queues_store_work_failed(const char *reason)
                   ngx_queues_store_maintain_pause(work->failures,
                                                   NGX_QUEUES_STORE_PAUSE));
 
-    ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0, "background maintenance is "
-                                                   "paused: %s",
-                  reason);
+    ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                  "background maintenance is paused: %s "
+                  "(retried automatically)", reason);
 }
 
 
@@ -153,7 +153,8 @@ ngx_queues_store_work_refused(ngx_queues_store_project_t *p,
         ngx_queues_store_work.logged = ngx_time();
 
         ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                      "maintenance of \"%V\" failed: %s", &p->root, reason);
+                      "maintenance of \"%V\" failed: %s "
+                      "(retried automatically)", &p->root, reason);
     }
 }
 

@@ -226,7 +226,8 @@ ngx_queues_store_tell_failed(ngx_queues_store_tell_t *tell,
 
     ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                   "could not notify other workers of subscription changes in "
-                  "\"%V\": %s", &tell->root, reason);
+                  "\"%V\": %s (the changes take effect a few seconds late)",
+                  &tell->root, reason);
 
     ngx_queues_store_tell_free(tell);
 }

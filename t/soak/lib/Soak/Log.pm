@@ -15,16 +15,24 @@ use POSIX ();
 
 my $errno = qr/\((?:2|32|104|110|111): [^)]+\)/;
 my $link = qr/connection for (?:commands|hints|sends)/;
-my $broken = qr/(?:closed\ by\ Redis|the\ Redis\ primary\ changed
-                |cannot\ (?:connect|read|write)(?:\ $errno)?
-                |Redis\ is\ loading\ its\ data)/x;
+my $reachable = 'check that Redis is running and reachable';
+my $loading = 'Redis is loading its data; wait until it has finished';
+my $broken = join '|',
+    'closed by Redis; it may have restarted, or reached maxclients, timeout or'
+    . ' an output buffer limit',
+    'the Redis primary changed',
+    "cannot (?:connect; $reachable|read|write)(?: $errno)?",
+    $loading;
 my $while = qr/ while talking to Redis (?:unix:\S+|127\.0\.0\.1:\d+)/;
 my $request = qr/, client: 127\.0\.0\.1, server: localhost, request: "POST /;
-my $unavailable = qr/(?:no\ connection\ to\ Redis
-                      |connection\ to\ Redis\ lost,\ outcome\ unknown
-                      |Redis\ is\ loading\ its\ data)/x;
-my $late = 'Redis timed out, outcome unknown';
-my $replica = 'Redis is a read-only replica';
+my $down = 'no connection to Redis; an earlier line gives the cause';
+my $lost = 'connection to Redis lost, outcome unknown; check whether Redis restarted';
+my $unavailable = qr/$down|$lost|$loading/;
+my $late = 'Redis timed out, outcome unknown; check Redis latency';
+my $replica = 'Redis is a read-only replica; unless a failover is in progress,'
+              . ' point queues_redis at the primary';
+my $full = 'Redis is out of memory; drain or purge queues, or raise maxmemory';
+my $retried = qr/ \(retried automatically\)/;
 my $refused = 'Redis rejected CLIENT SETNAME';
 my $no_space = qr/the file operation failed \(28: |free space is below min_free/;
 my $status = qr/is dead-lettering|has (?:failing|healthy) push deliveries|gets no push/;
@@ -34,30 +42,31 @@ my $away = 'redis kick freeze replica limit';
 # kinds of fault, none: at any time; level, text
 
 my @explained = (
-    [$away => error => qr/^$link lost: $broken$while$/],
-    [$away => error => qr/^no $link: $broken$while$/],
+    [$away => error => qr/^$link lost: (?:$broken)$while$/],
+    [$away => error => qr/^no $link: (?:$broken)$while$/],
     [$away => error => qr/^connect\(\) to \S+ failed $errno$while$/],
     [$away => error => qr/^(?:recv|send|writev)\(\) failed $errno$while$/],
     ["$away term" => error => qr/^Redis request failed: $unavailable$request/],
     [$away => warn =>
         qr/^could not release undelivered messages \($unavailable/],
-    [$away => warn => qr/^background maintenance is paused: $unavailable$/],
-    [freeze => warn => qr/^background maintenance is paused: $late$/],
-    [full => warn => qr/^background maintenance is paused: Redis is out of memory$/],
-    [replica => warn => qr/^background maintenance is paused: $replica$/],
+    [$away => warn => qr/^background maintenance is paused: $unavailable$retried$/],
+    [freeze => warn => qr/^background maintenance is paused: $late$retried$/],
+    [full => warn => qr/^background maintenance is paused: $full$retried$/],
+    [replica => warn => qr/^background maintenance is paused: $replica$retried$/],
     [redis => error => qr/^Redis replied: "LOADING [^"]+"$while$/],
     [freeze => error =>
         qr/^$link lost: (?:a command|PING) timed out $errno$while$/],
     [freeze => error =>
-        qr/^no $link: queues_redis_connect_timeout expired $errno$while$/],
+        qr/^no $link: queues_redis_connect_timeout expired; $reachable $errno$while$/],
     [freeze => error => qr/^Redis request failed: $late$request/],
     [freeze => warn =>
         qr/^could not release undelivered messages \($late/],
     [full => error =>
-        qr/^Redis request failed: Redis is out of memory$request/],
-    ["$away full" => warn => qr/^background maintenance is paused: \w[\w ,]+$/],
+        qr/^Redis request failed: $full$request/],
+    ["$away full" => warn =>
+        qr/^background maintenance is paused: \w[\w ,]+(?:; [\w ,]+)?$retried$/],
     [full => error =>
-        qr/^maintenance of "ngxq:\{[^}"]+\}" failed: Redis is out of memory$/],
+        qr/^maintenance of "ngxq:\{[^}"]+\}" failed: $full$retried$/],
     [replica => error => qr/^Redis request failed: $replica$request/],
     [replica => warn =>
         qr/^could not release undelivered messages \($replica/],
