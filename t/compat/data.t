@@ -3,7 +3,7 @@
 # Stored data opens whole. Each scenario stores state through one version and
 # returns a check that uses the state through the other: after an upgrade with
 # a Redis restart, in both directions while the versions run side by side, and
-# in a cluster. Data of 0.1.0 gets there as docs/operations.md describes.
+# in a cluster. Data of 0.1.0 gets there as docs/operate/cluster.md describes.
 # A feature that stores something new adds a scenario here, or to deadlines.t if
 # time has to pass. From 0.4.0 on, the single Redis has the release's ACL.
 

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# Backup and restore as docs/operations.md has them: the snapshots of
+# Backup and restore as docs/operate/backup.md has them: the snapshots of
 # docs/examples/systemd/queues-backup and a copy of the append-only file, in the
 # middle of traffic, brought back by the commands of the page. What was there at
 # the moment of the copy is there again; what handles do after that.
@@ -131,7 +131,7 @@ for my $way (qw/snapshot file/) {
 
     } else {
         $e->script('a copy of the file',
-                   block('docs/operations.md', qr/auto-aof-rewrite-percentage 0/));
+                   block('docs/operate/backup.md', qr/auto-aof-rewrite-percentage 0/));
         like($e->redis_cli('redis', qw/CONFIG GET auto-aof-rewrite-percentage/),
              qr/\b100\b/, 'rewrites go on');
     }
@@ -148,10 +148,10 @@ for my $way (qw/snapshot file/) {
     if ($way eq 'snapshot') {
         is(scalar(() = glob "$backlog/acme/shop/*/*"), 1, 'one message is on disk');
         remove_tree($backlog);
-        $e->script('restore the directory', block('docs/operations.md', qr/\.backlog/));
+        $e->script('restore the directory', block('docs/operate/backup.md', qr/\.backlog/));
     }
 
-    $e->script("restore a $way", block('docs/operations.md', $way eq 'snapshot'
+    $e->script("restore a $way", block('docs/operate/backup.md', $way eq 'snapshot'
         ? qr/appendonly no/ : qr{^cp -a .*appendonlydir /var/lib/redis/}m));
     $e->nginx_start('nginx') if $way eq 'snapshot';
 

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The cluster scripts of docs/operations.md stop on errors and lose nothing.
+# The cluster scripts of docs/operate/cluster.md stop on errors and lose nothing.
 
 use strict;
 use warnings;
@@ -25,7 +25,7 @@ sub finish_migration {
                  SOURCE => join(' ', $source->where, '-a', 'sesame'),
                  TARGET => join(' ', $target->where, '-a', 'sesame'),
                  ADDRESS => "127.0.0.1 $port");
-    my $script = block('docs/operations.md', qr/GETKEYSINSLOT/)
+    my $script = block('docs/operate/cluster.md', qr/GETKEYSINSLOT/)
         =~ s/^(\w+)=[\d"].*/$1='$value{$1}'/mgr;
 
     $script =~ s/ 60000 / 60000 $option / if $option;

@@ -294,9 +294,15 @@ subtest 'the docs and alert rules agree with the table' => sub {
         =~ /ngx_string\("(\w+)"\), NGX_QUEUES_LEVEL_(\w+)/g;
     my %level = @table;
 
-    is_deeply([ slurp("$top/docs/monitoring.md")
-                =~ /^\| `(\w+)` \| (error|warn|note|unknown) \|/mg ],
-              \@table, 'each check is listed once, with its level');
+    my @listed;
+
+    for my $row (split /\n/, slurp("$top/docs/monitoring.md")) {
+        my ($level) = $row =~ /^\| (error|warn|note|unknown) \|/ or next;
+
+        push @listed, map { ($_, $level) } $row =~ /`(\w+)`/g;
+    }
+
+    is_deeply(\@listed, \@table, 'each check is listed once, with its level');
 
     my $rules = slurp("$top/docs/examples/prometheus/alerts.yml");
     my ($excluded) = $rules =~ /queues_redis_risk\{check!~"(.*?)"/;

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# Restores a primary of a cluster and of Sentinel, as docs/operations.md says.
+# Restores a primary of a cluster and of Sentinel, as docs/operate/backup.md says.
 
 use strict;
 use warnings;

@@ -23,7 +23,7 @@ my @flags = ('-O2', '-fno-sanitize=all', "-I$sources");
 # The losses that remain, and their rows in the manual.
 
 my %documented = (
-    stale_replica => 'A replica that does not count is promoted',
+    stale_replica => 'Redis promotes a replica that nginx had stopped waiting for',
     unseen_leader => 'The node does not see the sentinel that leads a failover',
     unlisted      => 'Unlisted sentinels elect a primary',
     same_address  => 'A new replica takes the address of a promoted one',
@@ -84,7 +84,7 @@ cmp_ok($counts->{no_loss}, '>', $counts->{no_failover} / 4,
 is($counts->{unexplained}, 0, 'no other loss is found') or diag($history);
 is($counts->{stuck}, 0, 'sends resume after the faults') or diag($history);
 
-my $manual = slurp("$top/docs/operations.md");
+my $manual = slurp("$top/docs/operate/availability.md");
 
 like($manual, qr/^\| \Q$documented{$_}\E/m, "the manual lists $_")
     for sort keys %documented;

@@ -1,7 +1,16 @@
 #!/usr/bin/perl
 
 # How far dead letters take a full project past its limit, and a full Redis past
-# maxmemory.  GROWTH_BYTES sets the message size, for the table in sizing.md.
+# maxmemory.  GROWTH_BYTES sets the message size, for the factors in sizing.md.
+#
+# A full project's size after all its messages were dead-lettered, as a multiple
+# of its limit, on Redis 7.0.  Allocator rounding can add about 10%.
+#
+#                                  200 bytes   40 bytes
+#     standard queue                     1.3        2.2
+#     FIFO queue                         1.2        1.2
+#     Pub/Sub subscription               1.2        1.8
+#     log with one consumer group        4.1        6.7
 
 use strict;
 use warnings;

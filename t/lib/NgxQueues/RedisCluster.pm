@@ -207,7 +207,7 @@ sub settle {
 }
 
 # In Redis 8.8, a replica that hears of a failover from the old primary first
-# keeps following that node. This is the repair in docs/operations.md.
+# keeps following that node. This is the repair in docs/operate/availability.md.
 
 sub reattach_chained_replicas {
     my ($self) = @_;

@@ -1,6 +1,6 @@
 package NgxQueues::RedisImport;
 
-# Runs the script of docs/operations.md that moves a database into a cluster.
+# Runs the script of docs/operate/cluster.md that moves a database into a cluster.
 
 use strict;
 use warnings;
@@ -30,7 +30,7 @@ sub script {
             . " --tls-cert-file $tls->{certificate} --tls-key-file $tls->{key}";
     }
 
-    return block('docs/operations.md', qr/--cluster import/)
+    return block('docs/operate/cluster.md', qr/--cluster import/)
         =~ s/6390/$port/gr =~ s/^(\w+)=.*/$1='$value{$1}'/mgr
         =~ s/^redis-server/$server/mr;
 }

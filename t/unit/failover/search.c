@@ -161,7 +161,7 @@ run_for(history_t *h, ngx_msec_t duration)
 }
 
 
-/* Each explanation is a row of the loss table in docs/operations.md. */
+/* Each explanation is a row of a table in docs/operate/availability.md. */
 
 static outcome_e
 explain(history_t *h)

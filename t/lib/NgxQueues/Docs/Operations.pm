@@ -13,10 +13,10 @@ my @elsewhere = (
     (map { ["docs/examples/$_/README.md", 'sh', qr/./, 't/docs/examples.t'] }
          qw/one-server tls-http2 several-nodes two-hosts systemd/),
     ['docs/security.md', 'sh', qr/head -n -1|worker(?:-new)?\.key/, 't/docs/examples.t'],
-    ['docs/operations.md', 'sh',
+    ['docs/operate/backup.md', 'sh',
      qr/appendonly no|rewrite-percentage 0|appendonlydir|\.backlog/, 't/docs/backup.t'],
-    ['docs/operations.md', 'sh', qr/--cluster import/, 't/compat/data.t'],
-    ['docs/operations.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
+    ['docs/operate/cluster.md', 'sh', qr/--cluster import/, 't/compat/data.t'],
+    ['docs/operate/cluster.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
     ['docs/security.md', 'redis', qr/^ACL SETUSER/, 't/redis/acl.t'],
     ['docs/security.md', 'json', qr/"roles"/, 't/docs/shapes.t'],
 );
@@ -38,6 +38,7 @@ END
 
 my %server = (
     'docs/security.md' => { http => 'queues_jwt_key /etc/nginx/queues.jwt;' },
+    'docs/monitoring.md' => { locations => 'location = /metrics { queues_metrics; }' },
 );
 
 sub rules { return { elsewhere => \@elsewhere, before => \%before, server => \%server } }
