@@ -190,9 +190,9 @@ like(sh('until queuectl doctor; do sleep 0.2; done'), qr/^No problems found/m,
      'also after a restart of Redis');
 is(sh('queuectl receive first --ack --raw'), "durable\n", 'which keeps messages');
 
-# the README's example, as printed: a webhook waits for the application
+# the example inbox: a webhook waits for the application
 
-my ($example) = slurp("$top/README.md") =~ /^```nginx\n(.*?)^```$/ms;
+my $example = slurp("$top/docs/examples/inbox.conf");
 
 sh("cat > /etc/nginx/conf.d/inbox.conf <<'END'\n${example}END");
 sh(q{sed -i 's/^# queues_backlog /queues_backlog /' /etc/nginx/conf.d/queues.conf});
@@ -229,6 +229,7 @@ have('new', 1, 'it has been reloaded for the guides');
 is(said('cd ~/guides && find docs/guides -type f | LC_ALL=C sort'),
    join("\n", sort map { s{^\Q$top/}{}r } grep { -f } glob "$top/docs/guides/{,*/}*"),
    'the guides have their programs');
+is(sh('cat ~/guides/docs/examples/inbox.conf'), $example, 'and the example inbox');
 
 like(sh(<<'END'), qr/^grpc-status: 0\s*$/m, 'a topic is created over gRPC');
 printf '\0\0\0\0\035\n\033projects/shop/topics/orders' | curl -sS -D - \
