@@ -3,11 +3,15 @@ info:
   title: ngx_queues Queues API
   version: v1
   description: >-
-    Standard queues, FIFO queues and signed webhooks. queues.md describes their
-    behavior. x-permission is the permission that an operation needs. In
+    Standard queues, FIFO queues and signed webhooks. queues.md has examples and
+    links to the guides. x-permission is the permission that an operation needs. In
     requests, null is the same as omitting a field, except for redrivePolicy,
     retryPolicy and messageIds.
-    Responses may gain fields.
+    Responses may gain fields. Unknown request fields get 400, and so do unknown or
+    repeated query parameters in lists and peek. Content-Encoding may be gzip, x-gzip
+    or deflate (zlib or raw); identity, utf-8, utf8 and an empty value are ignored.
+    If a request has receipt handles of several projects and one shard is unavailable,
+    it gets 503 although the other handles were processed.
   license: {name: BSD-2-Clause, identifier: BSD-2-Clause}
 servers:
   - url: /
@@ -209,7 +213,7 @@ paths:
       x-permission: queues.messages.send
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
-        - {name: delaySeconds, in: query, description: For messages without their own delay. Standard queues only., schema: {type: integer, minimum: 0, maximum: 1209600}}
+        - {name: delaySeconds, in: query, description: 'For messages without their own delay. Ignored in a FIFO queue, and if it is too long for the retention.', schema: {type: integer, minimum: 0, maximum: 1209600}}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/SendRequest'}}}
@@ -261,7 +265,11 @@ paths:
     post:
       operationId: ReceiveMessages
       summary: Receive messages
-      description: A field in the body wins over the query parameter of the same name.
+      description: >-
+        A field in the body wins over the query parameter of the same name. A query value that is
+        out of range is clamped, and one that is not a non-negative integer is ignored.
+        A long poll returns empty if nginx reloads or quits, or if its JWT expires, and 404 if the queue is deleted.
+        If Redis is still unavailable at the end of the wait, it gets 503, or returns empty with Cluster or Sentinel.
       x-permission: queues.messages.receive
       parameters:
         - {name: maxMessages, in: query, schema: {type: integer, minimum: 1, maximum: 10}}
@@ -622,11 +630,17 @@ components:
     queue: {name: queue, in: path, required: true, schema: {$ref: '#/components/schemas/QueueReference'}}
     subscription: {name: subscription, in: path, required: true, description: A subscriptionId or qsb_ id, schema: {type: string}}
     messageId: {name: messageId, in: path, required: true, schema: {$ref: '#/components/schemas/Uuid'}}
-    idempotencyKey: {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1, maxLength: 255}}
+    idempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: >-
+        Printable ASCII. For a creation, a key is scoped to one principal, project and operation, and lasts 24 hours;
+        a rejected request does not use it up. For a send, it lasts for the queue's deduplication window, or else 5 minutes.
+      schema: {type: string, minLength: 1, maxLength: 255}
     pageSize: {name: pageSize, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
     pageToken: {name: pageToken, in: query, description: The previous nextPageToken, schema: {type: string}}
     prefix: {name: prefix, in: query, schema: {type: string, maxLength: 80}}
-    view: {name: view, in: query, description: 'Adds counts, totals and subscription', schema: {type: string, enum: [full]}}
+    view: {name: view, in: query, description: 'Adds counts and totals (with queues.get), which can be estimates, and subscription (with queues.subscriptions.list)', schema: {type: string, enum: [full]}}
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
     range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
@@ -643,7 +657,7 @@ components:
     Uuid: {type: string, format: uuid}
     Timestamp: {type: string, format: date-time}
     Count: {type: integer, format: int64, minimum: 0}
-    QueueReference: {type: string, description: 'A queue name, queueId or que_ id'}
+    QueueReference: {type: string, description: "A queue name, queueId or que_ id. If one queue's name equals another's id, the id wins."}
     QueueShortId: {type: string, pattern: '^que_[0-9a-z]{12}$'}
     SubscriptionShortId: {type: string, pattern: '^qsb_[0-9a-z]{12}$'}
     NextPageToken: {type: [string, 'null'], description: Null after the last page. Earlier pages can be short or empty.}
@@ -703,7 +717,7 @@ components:
         deduplicationWindowSeconds: {type: integer, minimum: 0, maximum: 86400, description: 'How long a standard queue drops duplicates. 0: no window'}
         contentBasedDeduplication: {type: boolean}
         fairGroups: {type: boolean, description: Message groups take turns. Standard queues only}
-        maxInFlightPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 'Above 0, it turns fairGroups on. 0: no limit'}
+        maxInFlightPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 'Above 0, it turns fairGroups on. 0: no limit, which leaves fairGroups on'}
         redrivePolicy:
           type: [object, 'null']
           required: [deadLetterQueueId, maxReceiveCount]
@@ -759,7 +773,7 @@ components:
             deadLetterSource: {$ref: '#/components/schemas/Count'}
             oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count'}
             approximateBytes: {$ref: '#/components/schemas/Count'}
-            approximateDiskBytes: {$ref: '#/components/schemas/Count', description: The size of the backlog files that the queue holds}
+            approximateDiskBytes: {$ref: '#/components/schemas/Count', description: 'The size of the backlog folders that have files of this queue. Queues that share a folder each report it, and it can lag by 20 seconds.'}
         schedules:
           type: array
           description: The queue's queues_schedule directives on this node
@@ -772,6 +786,7 @@ components:
               lastRunAt: {type: [string, 'null'], format: date-time, description: The last run that was sent}
         totals:
           type: object
+          description: Since the queue was created or purged. Redrives and deletes by id are in none of these totals.
           required: [sent, acknowledged, expired, deadLettered, failedAttempts]
           properties:
             sent: {$ref: '#/components/schemas/Count'}
@@ -800,7 +815,12 @@ components:
       required: [stepSeconds, points]
       properties:
         stepSeconds: {type: integer, enum: [60, 3600]}
-        points: {type: array, items: {$ref: '#/components/schemas/HistoryPoint'}}
+        points:
+          type: array
+          description: >-
+            In time order. A step is omitted if nothing in the queue has changed for an hour, or if no node could take a sample.
+            After an outage of up to 5 minutes, the next point includes the messages of the gap. A purge keeps the history.
+          items: {$ref: '#/components/schemas/HistoryPoint'}
 
     HistoryPoint:
       description: The first four counts are per step. The others are the state at its end.
@@ -850,11 +870,17 @@ components:
             required: [body]
             properties:
               body: {type: string}
-              attributes: {type: object, description: May have ezgh.* attributes, additionalProperties: {type: string}}
+              attributes:
+                type: object
+                description: >-
+                  ezgh.groupId restores the group in a standard queue, and must equal any groupId. Of a dead letter's attributes, only
+                  the reason is kept. ezgh.verified, ezgh.proof, ezgh.template and ezgh.reply are dropped. Other ezgh.* attributes get 400
+                  unless an enqueued request, a schedule or an SQS message could have had that value.
+                additionalProperties: {type: string}
               deliverAt: {type: string, format: date-time, description: Ignored in FIFO queues}
               groupId: {type: string, minLength: 1, maxLength: 128}
               deduplicationId: {type: string, minLength: 1, maxLength: 128}
-              messageId: {type: string, description: The default deduplicationId in a FIFO queue}
+              messageId: {type: string, description: The default deduplicationId in a FIFO queue or with contentBasedDeduplication}
 
     SendResult:
       type: object
@@ -879,7 +905,13 @@ components:
         bodyLost: {type: boolean, const: true, description: 'Peek and GetMessage, if the stored body and attributes are missing or damaged. The body is then empty.'}
         attributes:
           type: object
-          description: In a standard queue, a message's group is ezgh.groupId. A schedule's messages have ezgh.schedule and ezgh.scheduledFor. Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
+          description: >-
+            In a standard queue, a message's group is ezgh.groupId. A schedule's messages have ezgh.schedule and ezgh.scheduledFor.
+            Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
+            A request from queues_enqueue has the attributes in directives.md, read as Latin-1, and can also have ezgh.deduplicationId,
+            ezgh.headerNames (the original spelling of names that were not in lowercase, separated by commas),
+            ezgh.headerLines (Name:length for each line of a repeated header, whose lines are joined in ezgh.header.NAME),
+            and the opaque ezgh.proof, ezgh.template and ezgh.reply.
           additionalProperties: {type: string}
         sentAt: {$ref: '#/components/schemas/Timestamp'}
         deliverAt: {type: string, format: date-time, description: Only while the message is delayed}
@@ -958,6 +990,10 @@ components:
 
     ReplyRequest:
       type: object
+      description: >-
+        A message without ezgh.reply is only acknowledged. A reply from the dead-letter queue, or after a redrive, replaces an earlier one.
+        These headers get 400: Connection, Content-Length, Date, Keep-Alive, Proxy-Authenticate, Proxy-Connection, Server, TE, Trailer,
+        Transfer-Encoding, Upgrade and X-Accel-*.
       required: [entries]
       properties:
         entries:
@@ -1067,8 +1103,15 @@ components:
             url: {type: string, maxLength: 2048}
             name: {type: string}
             format: {type: string, enum: [batch, raw], description: 'Default: batch, which responses omit. raw sends one message body per request and sets batchSize to 1.'}
-            timeoutSeconds: {type: integer, minimum: 1, maximum: 60}
-            headers: {type: object, writeOnly: true, additionalProperties: {type: string}}
+            timeoutSeconds: {type: integer, minimum: 1, maximum: 60, description: "During a delivery, messages stay hidden for this time plus 30 seconds, or for the queue's visibility timeout if that is longer."}
+            headers:
+              type: object
+              writeOnly: true
+              description: >-
+                Names have letters, digits, - and _. Values are non-empty printable ASCII. These names get 400: the signature and
+                delivery headers, Accept-Encoding, Connection, Content-Encoding, Content-Length, Content-Type, Expect, Host, Keep-Alive,
+                Proxy, Proxy-Connection, TE, Trailer, Transfer-Encoding, Upgrade and User-Agent.
+              additionalProperties: {type: string}
             headerNames: {type: array, readOnly: true, items: {type: string}}
         batchSize: {type: integer, minimum: 1, maximum: 10}
         maxConcurrency: {type: integer, minimum: 1, maximum: 100}

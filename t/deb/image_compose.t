@@ -12,6 +12,7 @@ use Test::More;
 use NgxQueues::Client;
 use NgxQueues::Dns;
 use NgxQueues::Docs qw/blocks block/;
+use NgxQueues::Docs::Features qw/shell_setup inbox_conf/;
 use NgxQueues::Endpoint;
 use NgxQueues::Image qw/start result output compose_services/;
 use NgxQueues::Process qw/children spurt slurp/;
@@ -178,28 +179,34 @@ sub in_shell {
     return succeed($shell, 'shell', 'bash', '-ec', join '', @commands);
 }
 
-my $out = in_shell(commands('README.md'));
+my $out = in_shell(grep { !/:8000/ } commands('README.md'));
 
 like($out, qr/"Hello, world".*"ok":true.*worker: mailbox full/s, "the README's commands");
 unlike($out, qr/"error"/, 'all succeed');
 
-configure(block('docs/guides/queues.md', qr/queues_schedule/));
-unlike(in_shell(commands("docs/guides/$_")), qr/^\{"error"/m, "no request of $_ fails")
-    for qw/queues.md queen.md/;
+configure(block('docs/jobs/scheduling.md', qr/queues_schedule nightly/));
+unlike(in_shell(shell_setup(), commands("docs/$_.md")), qr/^\{"error"/m,
+       "no request of $_.md fails")
+    for qw{guides/queues guides/queen},
+        map { "jobs/$_" } qw/scheduling duplicates retries dead-letters tenants ordering/;
+unlike(in_shell(shell_setup(), grep { !/thumbnails/ } commands('docs/jobs/worker.md')),
+       qr/^\{"error"/m, 'no request of jobs/worker.md fails');
 
-configure(block('README.md', qr/queues_push_target/));
+configure(inbox_conf());
 like(in_shell("curl -sS http://127.0.0.1:8000/webhooks -d 'an event'\n",
               'python3 docs/guides/queues/print_request.py 3000'),
      qr/^an event/m, "the README's inbox delivers to an application in the shell");
 
-my ($exports, $save_secret, @try) = (commands('docs/guides/enqueue.md'))[0 .. 3];
+my ($save_secret, @try) = (commands('docs/guides/providers.md'))[0 .. 2];
+my ($signature, $location) = split /\n\n/,
+    block('docs/guides/providers.md', qr/verify=payments/);
 
 in_shell($save_secret);
-configure(block('docs/guides/enqueue.md', qr/^upstream app/m));
-like(in_shell($exports, @try), qr/^Stripe-Signature: t=.*invoice\.paid/ms,
+configure("$signature\n" . inbox_conf() =~ s/location \/webhooks \{.*?\}/$location/sr);
+like(in_shell(@try), qr/^Stripe-Signature: t=.*invoice\.paid/ms,
      'the verified inbox, with its secret in run/');
 
-like(in_shell((commands('docs/guides/webhooks.md'))[0, 1], 'wait'),
+like(in_shell(shell_setup(), (commands('docs/guides/webhooks.md'))[0, 1], 'wait'),
      qr/^EZGH-Signature: t=/mi, 'a subscription delivers to localhost');
 
 configure(block('docs/guides/replies.md', qr/queues_push_target renderer/));

@@ -10,6 +10,7 @@ use JSON::PP ();
 use Test::More;
 
 use NgxQueues::Docs qw/pages blocks elsewhere/;
+use NgxQueues::Docs::Features 'shell_setup';
 use NgxQueues::Docs::Nginx;
 use NgxQueues::Docs::Shape qw/shown fits/;
 use NgxQueues::Docs::Shell;
@@ -136,6 +137,9 @@ sub run_shell {
     $shell->of($s);
 
     my $before = $NgxQueues::Docs::before{$page} // ':';
+
+    $before = shell_setup() . $before if slurp("$top/$page") =~ /quickstart\.md/;
+
     my ($prepared, @done) = $shell->run($before, map { $_->{text} } @blocks);
     my $stopped = 0;
 

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The programs of docs/guides/queues.md, in each language: producers and workers
+# The programs in docs/guides/queues/, in each language: producers and workers
 # while Redis dies and nginx is reloaded, endpoints that end in the middle. What is
 # lost, done twice or left is a failure.
 #

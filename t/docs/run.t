@@ -1,7 +1,9 @@
 #!/usr/bin/perl
 
 # "make run", and the commands of README.md and the guides against it: queues.md,
-# webhooks.md, enqueue.md, replies.md, pubsub.md and queen.md. Only ports change.
+# worker.md, retries.md, dead-letters.md, scheduling.md, duplicates.md, tenants.md,
+# ordering.md, webhooks.md, enqueue.md, providers.md, replies.md, pubsub.md and queen.md.
+# Only ports change.
 # t/docs/guides_sqs.t has the SQS guide.
 
 use strict;
@@ -70,6 +72,13 @@ unlike(slurp("$dir/run/error.log"), qr/\[warn\]/, 'it starts without a warning')
 
 $guides->follow_all(folder => "$dir/run/http.d",
                     master => 0 + slurp("$dir/run/nginx.pid"));
+
+my $metrics = $guides->client(8080, key => $key)->get('/metrics');
+
+like($metrics->{body}, qr/^queues_queue_failed_attempts_total\{.*queue="charges".* 3$/m,
+     "it serves the metrics, which count the guide's failures");
+is($guides->client(8080)->get('/metrics')->{status}, 401, 'they need the API key');
+like(slurp("$dir/out"), qr{Metrics +http://127\.0\.0\.1:\d+/metrics\b}, 'their URL is printed');
 
 # Ctrl-C
 

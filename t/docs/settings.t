@@ -191,15 +191,29 @@ check('docs/api/queues.md', $whole, \@in_api, sub {
                    map { grouped($setting->{$_}) } qw/default min max/;
 });
 
+check('docs/settings.md', $whole, \@in_api, sub {
+    my ($setting) = @_;
+
+    return sprintf '| `%s` | `%s=` | `%s` | %s |', @{$setting}{qw/json conf/},
+                   flag($setting), $setting->{sqs} ? "`$setting->{sqs}`" : 'None';
+});
+
+# The page has only the differences from AWS: its own attributes, and other defaults.
+
+my %in_aws = map { $_ => 1 } qw/VisibilityTimeout ReceiveMessageWaitTimeSeconds DelaySeconds
+    MessageRetentionPeriod MaximumMessageSize ContentBasedDeduplication/;
+
 check('docs/api/sqs.md', $whole, [ grep { $_->{sqs} } @plain ], sub {
     my ($setting) = @_;
-    my ($min, $max, $default, $other)
-        = map { grouped($setting->{$_}) } qw/min max sqs_default default/;
+    my ($min, $max, $default) = map { grouped($setting->{$_}) } qw/min max sqs_default/;
 
+    return sprintf '`%s` defaults to %s instead of %s', $setting->{sqs},
+                   map { join ' ', (scale($setting, $_))[0, 2] } qw/default sqs_default/
+        if $setting->{default} != $setting->{sqs_default};
+    return if $in_aws{ $setting->{sqs} };
     return sprintf '| `%s` *| `true`, `false` | `%s` |', $setting->{sqs},
                    boolean($default) if is_switch($setting);
-    return "| `$setting->{sqs}` *| $min\xe2\x80\x93$max *| $default"
-           . ($default eq $other ? ' |' : "; $other ");
+    return "| `$setting->{sqs}` *| $min\xe2\x80\x93$max *| $default *|";
 });
 
 check('docs/directives.md', qr/^### queues_queue$(.*?)^### /ms,

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# What the README promises of its example, and the guide of its fallback.
+# What the inbox guide promises of inbox.conf and its fallback.
 
 use strict;
 use warnings;
@@ -11,6 +11,7 @@ use Test::More;
 
 use NgxQueues::Client;
 use NgxQueues::Docs 'block';
+use NgxQueues::Docs::Features 'inbox_conf';
 use NgxQueues::Endpoint;
 use NgxQueues::Enqueue qw/project queue subscription/;
 use NgxQueues::Process qw/free_port spurt temp_dir/;
@@ -21,7 +22,7 @@ use NgxQueues::Wait;
 my $dir = temp_dir();
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my %port = (3000 => $app->port, 8000 => free_port());
-my $example = block('README.md', qr/queues_push_target/);
+my $example = inbox_conf();
 my $redis = NgxQueues::RedisServer->new;
 my $server = NgxQueues::Server->new(redis => $redis, http => local_copy($example));
 my $admin = $server->client;

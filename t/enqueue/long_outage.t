@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The README's example outlasts a day of errors. The test adds up the stored
+# The example inbox outlasts a day of errors. The test adds up the stored
 # retry delays of a webhook, and ends each of them early.
 
 use strict;
@@ -10,7 +10,7 @@ use Test::More;
 use Time::HiRes 'time';
 
 use NgxQueues::Client;
-use NgxQueues::Docs 'block';
+use NgxQueues::Docs::Features 'inbox_conf';
 use NgxQueues::Endpoint;
 use NgxQueues::Enqueue qw/project queue subscription/;
 use NgxQueues::Process 'free_port';
@@ -20,7 +20,7 @@ use NgxQueues::Wait;
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my %port = (3000 => $app->port, 8000 => free_port());
 my $server = NgxQueues::Server->new(
-    http => block('README.md', qr/queues_push_target/)
+    http => inbox_conf()
             =~ s/:(3000|8000)\b/:$port{$1}/gr);
 my $admin = $server->client;
 my $redis = $server->redis->client;

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The README's example: 10,000 requests arrive while the application is stopped
+# The example inbox: 10,000 requests arrive while the application is stopped
 # and nginx is reloaded. The application is an nginx that logs each request.
 
 use strict;
@@ -10,7 +10,7 @@ use Digest::SHA 'sha256';
 use Test::More;
 
 use NgxQueues::Client;
-use NgxQueues::Docs 'block';
+use NgxQueues::Docs::Features 'inbox_conf';
 use NgxQueues::Enqueue qw/queue subscription/;
 use NgxQueues::Process qw/free_port slurp/;
 use NgxQueues::Server;
@@ -29,7 +29,7 @@ location = /done { return 204; access_log %%DIR%%/bodies bodies; }
 END
 my %port = (3000 => $app->port, 8000 => free_port());
 my $server = NgxQueues::Server->new(workers => 2,
-    http => block('README.md', qr/queues_push_target/)
+    http => inbox_conf()
             =~ s/:(3000|8000)\b/:$port{$1}/gr =~ s/max_receives=\K\d+/2/r);
 my $admin = $server->client;
 my $sender = NgxQueues::Client->new(port => $port{8000});

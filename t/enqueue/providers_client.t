@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The configurations of the README and the guide, in front of the providers' own
+# The configurations of the inbox and the guides, in front of the providers' own
 # libraries (t/client/providers.mjs). nginx, Redis and the libraries share a
 # clock that the test advances.
 
@@ -17,6 +17,7 @@ use NgxQueues::Cli;
 use NgxQueues::Client;
 use NgxQueues::Clock;
 use NgxQueues::Docs 'block';
+use NgxQueues::Docs::Features 'inbox_conf';
 use NgxQueues::Enqueue qw/project queue subscription/;
 use NgxQueues::Process qw/spawn gone free_port temp_dir spurt slurp/;
 use NgxQueues::Server;
@@ -68,9 +69,9 @@ sub local_copy {
                      ssl_certificate_key $files->{key};}r;
 }
 
-my $readme = block('README.md', qr/queues_push_target/);
+my $inbox = inbox_conf();
 my $server = $clock->run(sub {
-    NgxQueues::Server->new(workers => 2, http => local_copy($readme));
+    NgxQueues::Server->new(workers => 2, http => local_copy($inbox));
 });
 my $admin = $server->client;
 my $app = NgxQueues::Client->new(port => $port{app}, timeout => 30);
@@ -193,7 +194,7 @@ sub meta_handshake {
                                . "&hub.challenge=1158&hub.verify_token=$token");
 }
 
-subtest "the README's example" => sub {
+subtest 'the example inbox' => sub {
     send_events('fresh', @EVENTS);
     libraries(accepted => 'fresh', @EVENTS);
 
@@ -207,21 +208,24 @@ subtest "the README's example" => sub {
     purge();
 };
 
-subtest "the README's lines for verification" => sub {
-    my ($signature, $location) = block('README.md', qr/queues_signature/)
+my $providers = 'docs/guides/providers.md';
+my $stripe = block($providers, qr/verify=payments/) =~ s{secret_file=\K}{/etc/nginx/}r;
+
+subtest "the guide's lines for Stripe" => sub {
+    my ($signature, $location) = $stripe
         =~ /^(queues_signature .*?;).*^(location .*\})/ms or die;
 
-    configure($signature . $readme =~ s/location \/webhooks \{.*?\}/$location/sr);
+    configure($signature . $inbox =~ s/location \/webhooks \{.*?\}/$location/sr);
 
     is(post(sign('stripe', 'forged', secret => 'whsec_1'))->{status}, 401,
        'a forged event');
-    send_and_wait_an_hour('readme', 'stripe');
-    libraries(accepted => 'readme', 'stripe');
+    send_and_wait_an_hour('guide', 'stripe');
+    libraries(accepted => 'guide', 'stripe');
 };
 
 subtest "the guide's replay after an hour" => sub {
-    my $guide = 'docs/guides/enqueue.md';
-    my ($signature) = block('README.md', qr/queues_signature/) =~ /^(.*?;)/;
+    my $guide = 'docs/guides/replay.md';
+    my ($signature) = $stripe =~ /^(.*?;)/;
     my ($archive, $location) = block($guide, qr/copy=/) =~ /^(.*?;)\s*(.*)/s;
     my $cli = NgxQueues::Cli->new(server => $server, project => 'acme/shop');
     my $accepted = sub {
@@ -229,7 +233,7 @@ subtest "the guide's replay after an hour" => sub {
     };
 
     configure($signature . $archive
-              . $readme =~ s/location \/webhooks \{.*?\}/$location/sr);
+              . $inbox =~ s/location \/webhooks \{.*?\}/$location/sr);
 
     for my $label (qw/invoice.paid invoice.sent/) {
         send_events($label, 'stripe');
@@ -250,7 +254,9 @@ subtest "the guide's replay after an hour" => sub {
     is(queue($admin, 'archive')->{counts}{visible}, 1, 'the other stays archived');
 };
 
-configure(block('docs/guides/providers.md', qr/verify=stripe/));
+my ($signatures, $locations) = split /\n\n/, block($providers, qr/verify=stripe/);
+
+configure($signatures . $inbox =~ s/location \/webhooks \{.*?\}/$locations/sr);
 
 subtest 'forged events and handshakes store nothing' => sub {
     my $sent = queue($admin, 'inbox')->{totals}{sent};
@@ -333,7 +339,7 @@ subtest "the application's TwiML" => sub {
     my ($signature, $location) = block('docs/guides/replies.md', qr/twilio/)
         =~ s/reply=10s/reply=5m/r =~ /^(.*?;)\s*(.*)/s;
 
-    configure($signature . $readme =~ s/location \/webhooks \{.*?\}/$location/sr);
+    configure($signature . $inbox =~ s/location \/webhooks \{.*?\}/$location/sr);
 
     for my $event (qw/twilio twilio_json/) {
         my $response = post(sign($event, 'reply'));

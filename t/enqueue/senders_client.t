@@ -13,7 +13,7 @@ use Test::More;
 
 use NgxQueues::Client;
 use NgxQueues::Clock;
-use NgxQueues::Docs 'block';
+use NgxQueues::Docs::Features 'inbox_conf';
 use NgxQueues::Enqueue qw/project queue subscription/;
 use NgxQueues::Npm 'npm_install';
 use NgxQueues::Process qw/spawn gone free_port temp_dir slurp/;
@@ -37,7 +37,7 @@ my $node = $clock->run(sub {
           'node', "$top/t/client/senders.mjs");
 });
 
-my $http = block('README.md', qr/queues_push_target/)
+my $http = inbox_conf()
     =~ s/:3000\b/:$port{app}/r
     =~ s/:8000;/":$port{http};" . $senders->locations/er;
 

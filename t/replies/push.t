@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # The response of an unwrap target: how it is captured, and what becomes of its
-# message (docs/api/queues.md, "Replies from a push target").
+# message (docs/guides/replies.md, "Which responses reach the client").
 
 use strict;
 use warnings;

@@ -6,14 +6,31 @@ package NgxQueues::Docs::Features;
 use strict;
 use warnings;
 
+use Exporter 'import';
+
+use NgxQueues::Process 'slurp';
+
+our @EXPORT_OK = qw/shell_setup inbox_conf/;
+
+my $top = $NgxQueues::Process::top;
+
+# NgxQueues::Docs::Guides follows these pages.
+
+my @followed = (
+    'README.md',
+    (map { "docs/guides/$_.md" } qw/queues webhooks enqueue providers/),
+    map { "docs/jobs/$_.md" }
+        qw/worker retries dead-letters scheduling duplicates tenants ordering/,
+);
+
 my @elsewhere = (
     (map { ([$_, 'sh', qr/./, 't/docs/run.t'], [$_, 'json', qr/./, 't/docs/run.t']) }
-         qw{README.md docs/guides/queues.md docs/guides/webhooks.md}),
+         @followed),
+    ['docs/jobs/worker.md', 'python', qr/./, 't/docs/run.t'],
     ['docs/guides/replies.md', 'sh', qr/./, 't/docs/run.t'],
     ['README.md', 'nginx', qr/reply=/, 't/docs/run.t'],
-    (map { ['docs/guides/enqueue.md', $_, qr/archive/, 't/enqueue/providers_client.t'] }
+    (map { ['docs/guides/replay.md', $_, qr/./, 't/enqueue/providers_client.t'] }
          qw/sh nginx/),
-    (map { ['docs/guides/enqueue.md', $_, qr/./, 't/docs/run.t'] } qw/sh json/),
     ['docs/directives.md', 'nginx', qr/./, 't/docs/directives.t'],
     ['docs/api/queues.md', 'http', qr/^EZGH-Signature/m, 't/docs/shapes.t'],
     ['docs/api/queues.md', 'json', qr/"deliveryId"|"message_not_waiting"/,
@@ -28,5 +45,15 @@ my %before = ();
 my %server = ();
 
 sub rules { return { elsewhere => \@elsewhere, before => \%before, server => \%server } }
+
+# Returns the quickstart's lines that define $P, $R, api and take.
+
+sub shell_setup {
+    my ($setup) = slurp("$top/docs/quickstart.md") =~ /^```sh\n(.*?)^```$/ms;
+
+    return $setup;
+}
+
+sub inbox_conf { return slurp("$top/docs/examples/inbox.conf") }
 
 1;

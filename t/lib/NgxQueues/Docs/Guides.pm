@@ -16,6 +16,7 @@ use Test::More;
 
 use NgxQueues::Client;
 use NgxQueues::Docs qw/blocks block/;
+use NgxQueues::Docs::Features qw/shell_setup inbox_conf/;
 use NgxQueues::Docs::Shape qw/shown fits/;
 use NgxQueues::Docs::Shell;
 use NgxQueues::Endpoint;
@@ -24,6 +25,7 @@ use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
 my $ENQUEUE = 'docs/guides/enqueue.md';
+my $PROVIDERS = 'docs/guides/providers.md';
 
 sub new {
     my ($class) = @_;
@@ -89,13 +91,22 @@ sub follow {
     return @responses;
 }
 
+# Follows a page's blocks in a new shell that has only the quickstart's setup.
+
+sub after_quickstart {
+    my ($self, @blocks) = @_;
+
+    return $self->follow({ page => 'docs/quickstart.md', line => 1, kind => 'sh',
+                           text => shell_setup() }, @blocks);
+}
+
 sub follow_all {
     my ($self, %broker) = @_;
 
     @$self{ keys %broker } = values %broker;
 
-    $self->follow(blocks('docs/guides/queen.md'));
-    $self->$_ for qw/queues readme pubsub webhooks enqueue replies/;
+    $self->after_quickstart(blocks('docs/guides/queen.md'));
+    $self->$_ for qw/jobs readme pubsub webhooks enqueue stripe replies/;
 
     return;
 }
@@ -122,25 +133,35 @@ sub client {
     return NgxQueues::Client->new(port => $self->{ports}{$port}, %options);
 }
 
-sub queues {
-    my ($self) = @_;
+# A reader waits for a worker before looking at the result.
 
-    my $page = 'docs/guides/queues.md';
-    my @blocks = blocks($page);
-    my ($worker) = grep { $_->{text} =~ /worker\.py/ } @blocks;
+sub await_worker {
+    my ($queue, $acknowledged) = @_;
 
-    # A reader waits for the worker before looking at the result.
-
-    $worker->{text} .= <<'END';
-until queuectl peek orders --state waiting --json | grep JSONDecodeError \
-      && [ "$(queuectl queues get orders --json | jq .totals.acknowledged)" = 3 ]; do
+    return <<"END";
+until queuectl queues get $queue --json \\
+      | jq -e '.counts.retrying == 1 and .totals.acknowledged == $acknowledged'; do
     sleep 0.1
 done
 END
+}
 
-    $self->configure(block($page, qr/queues_schedule/));
+sub jobs {
+    my ($self) = @_;
 
-    my @responses = $self->follow(@blocks);
+    my @worker = blocks('docs/jobs/worker.md');
+    my ($short, $complete) = grep { $_->{text} =~ /worker\.py/ } @worker;
+
+    $short->{text} .= await_worker('thumbnails', 1);
+    $complete->{text} .= await_worker('shipments', 2);
+
+    spurt($self->dir . '/run/worker.py', block('docs/jobs/worker.md', qr/^import /));
+    $self->configure(block('docs/jobs/scheduling.md', qr/queues_schedule nightly/));
+
+    my @responses = map { $self->after_quickstart(@$_) }
+        [blocks('docs/guides/queues.md')], \@worker,
+        map { [blocks("docs/jobs/$_.md")] }
+            qw/retries dead-letters scheduling duplicates tenants ordering/;
     my @messages = map { @{ $_->{messages} // [] } } @responses;
     my $receive_counts = sub {
         join ' ', map { $_->{receiveCount} } grep { ($_->{body} // '') eq $_[0] } @messages;
@@ -156,40 +177,55 @@ END
               ['{"remind": 1} {"remind": 2}', '{"remind": 2}'],
               'two jobs are scheduled, and the first is cancelled');
     is(join(' ', map { $_->{name} } map { @{ $_->{schedules} // [] } } @responses),
-       'daily hourly', 'two jobs repeat');
+       'nightly hourly', 'two jobs repeat');
     is(scalar(@duplicates), 2, 'the key and the id each find a duplicate');
     is($messages[$_]{messageId}, $messages[$_ - 1]{messageId}, "with the first send's id")
         for @duplicates;
     is(join(' ', map { $_->{due} // () } @responses), '1', 'one retry is run now');
-    is($receive_counts->('{"orderId": 2}'), '1 1 2 3', 'the order gets three attempts');
+    is($receive_counts->('charge 2'), '1 1 2 3', 'the job gets three attempts');
+    is($receive_counts->('invoice 7'), '1 1 0', 'a redriven job has new attempts');
     is($receive_counts->('encode 1'), '1 2 1',
        'a stall uses an attempt, and the release at shutdown does not');
     is(join(' ', map { $_->{error} // () } map { @{ $_->{results} // [] } } @responses),
        'receipt_handle_stale', 'only the stalled worker loses its job');
-    is(scalar(grep { $_->{messages} && !@{ $_->{messages} } } @responses), 2,
-       'the pause and the concurrency limit each leave a receive empty');
+    is(scalar(grep { $_->{messages} && !@{ $_->{messages} } } @responses), 3,
+       'the pause, the concurrency limit and the FIFO group each leave a receive empty');
     like(slurp($self->dir . '/run/done.sqlite'), qr/\{"orderId": $_\}/,
          "the worker finishes order $_") for 2, 3;
 
     return;
 }
 
+# Returns the README's blocks in three lists. The second and third each need a restart.
+
+sub readme_parts {
+    my @parts = [];
+
+    for my $block (grep { $_->{text} !~ /^make run$/m } blocks('README.md')) {
+        push @parts, [] if $block->{kind} eq 'sh' && $block->{text} =~ /:8000/;
+        push @{ $parts[-1] }, $block;
+    }
+
+    return @parts;
+}
+
 sub readme {
     my ($self) = @_;
 
-    my (undef, undef, $receive, $ack, @later) =
-        $self->follow(grep { $_->{text} !~ /^make run$/m } blocks('README.md'));
+    my ($first, $inbox) = readme_parts();
+    my (undef, undef, $receive, $ack, @later) = $self->follow(@$first);
 
     is($receive->{messages}[0]{body}, 'Hello, world', 'received');
     is_deeply($ack->{results}, [{ ok => JSON::PP::true }], 'and acknowledged');
     is_deeply([grep { $_->{error} } @later], [], 'no later request fails');
-    like($later[-1]{standardWebhooksSecret}, qr/^whsec_/, 'the URL is subscribed');
+    like($later[-2]{standardWebhooksSecret}, qr/^whsec_/, 'the URL is subscribed');
 
     my $event = 'e' x 2**20;
 
-    $self->configure(block('README.md', qr/queues_push_target/));
+    $self->configure(inbox_conf());
+    $self->follow(@$inbox);
     is($self->client(8000)->post('/webhooks', $event)->{status}, 200,
-       "the README's example accepts 1 MiB");
+       'inbox.conf accepts 1 MiB');
 
     my ($printed) = $self->{shell}->run(
         $self->with_ports('python3 docs/guides/queues/print_request.py 3000'));
@@ -209,9 +245,9 @@ sub pubsub {
 
     # tokens need the guide's own nginx block: t/docs/docs.t runs that step
 
-    $self->follow({ %$session, kind => 'sh', text => join '', @commands },
-                  { %$session, text => $session->{text} =~ s/^\$ .*\n//mgr },
-                  grep { $_->{text} !~ /oidcToken/ } @steps);
+    $self->after_quickstart({ %$session, kind => 'sh', text => join '', @commands },
+                            { %$session, text => $session->{text} =~ s/^\$ .*\n//mgr },
+                            grep { $_->{text} !~ /oidcToken/ } @steps);
 
     return;
 }
@@ -234,8 +270,8 @@ until grep -qs orderId run/hooks.sqlite \
 done
 END
 
-    my ($delivered, $policy, undef, $paused, $resumed) =
-        ($self->follow(@blocks))[-6 .. -2];
+    my ($delivered, $policy, undef, $limited, $paused, $resumed) =
+        ($self->after_quickstart(@blocks))[-7 .. -2];
 
     like(slurp("$run/request.txt"), qr/^EZGH-Signature: t=.*"messages":\[\{/msi,
          'three commands deliver a signed batch to print_request.py');
@@ -244,6 +280,7 @@ END
     is($delivered->{status}{health}, 'healthy', 'the webhook is delivered');
     like(slurp("$run/hooks.sqlite"), qr/\{"orderId": 1\}/, 'and stored');
     is($policy->{retryPolicy}{pauseOn}[0], 410, 'the retry policy is set');
+    is($limited->{rateLimit}{requests}, 100, 'and the rate limit');
     is("$paused->{state} $resumed->{state}", 'paused active', 'pause and resume');
 
     return;
@@ -252,24 +289,17 @@ END
 sub enqueue {
     my ($self) = @_;
 
-    my ($main, $disk, $fifo, $mirror) = map { block($ENQUEUE, $_) }
-        qr/queues_push_target/, qr/after=0/, qr/group_id/, qr/mirror/;
-    my ($setup, $secret, @blocks) = grep { $_->{text} !~ /archive|moved/ } blocks($ENQUEUE);
+    my $main = inbox_conf();
+    my ($disk, $fifo, $mirror) = map { block($ENQUEUE, $_) }
+        qr/after=0/, qr/group_id/, qr/mirror/;
+    my @blocks = blocks($ENQUEUE);
     my ($outage) = grep { $blocks[$_]{text} eq $disk } 0 .. $#blocks;
-    my ($function) = block($ENQUEUE, qr/^webhook\(\)/) =~ /\A(.*^\}\n)/ms;
-
-    $self->follow($secret);
-    spurt("$self->{prefix}/stripe.secret", slurp($self->dir . '/run/stripe.secret'), 0600)
-        if $self->{prefix};
 
     $self->configure($main);
-    $self->follow($setup, @blocks[0 .. $outage]);
+    $self->after_quickstart(@blocks[0 .. $outage]);
     $self->configure($main =~ s/^queues_backlog .*\n/$disk/mr);
 
-    # Each part has its own shell.
-
-    my (undef, $inbox) = $self->follow({ %$setup, text => $setup->{text} . $function },
-                                       @blocks[$outage .. $#blocks]);
+    my ($inbox) = $self->after_quickstart(@blocks[$outage .. $#blocks]);
 
     cmp_ok($inbox->{counts}{approximateDiskBytes}, '>', 0, 'the webhook was on disk');
 
@@ -279,9 +309,9 @@ sub enqueue {
     local $self->{ports}{3000} = $app->port;
     $app->on('*', { status => 200, body => 'direct' });
 
-    my $open = block('docs/guides/providers.md', qr/error_page/);
+    my $open = block($PROVIDERS, qr/error_page/);
 
-    $self->configure($main =~ s/^server \{\K/$open/mr . $fifo . $mirror);
+    $self->configure($main =~ s/location \@direct .*/$open/r . $fifo . $mirror);
     is($self->client(8000)->get('/webhooks/open?hub.challenge=1')->{body}, 'direct',
        'the handshake');
     is($self->client(8001, key => $key)->post('/events', 'a',
@@ -297,18 +327,38 @@ sub enqueue {
     return;
 }
 
+sub stripe {
+    my ($self) = @_;
+
+    my ($lines, $secret, @blocks) = blocks($PROVIDERS);
+    my ($signature, $location) = split /\n\n/, $lines->{text};
+
+    $self->follow($secret);
+    spurt("$self->{prefix}/stripe.secret", slurp($self->dir . '/run/stripe.secret'), 0600)
+        if $self->{prefix};
+
+    $self->configure("$signature\n" . inbox_conf() =~ s/location \/webhooks \{.*?\}/$location/sr);
+    $self->follow(@blocks);
+
+    return;
+}
+
 sub replies {
     my ($self) = @_;
 
     my $page = 'docs/guides/replies.md';
     my ($queue, $location) = split /^/, block('README.md', qr/reply=/);
-    my $main = block('README.md', qr/queues_push_target/) =~ s/^server \{\K/$location/mr;
+    my $main = $queue . inbox_conf() =~ s/^server \{\K/$location/mr;
+
+    $self->configure($main);
+    $self->follow(@{ (readme_parts())[-1] });
+
     my $app = NgxQueues::Endpoint->new(plain => 1);
 
     local $self->{ports}{3000} = $app->port;
     $app->on('*', { status => 201, echo => 1 });
 
-    $self->configure($queue . $main . block($page, qr/queues_push_target renderer/));
+    $self->configure($main . block($page, qr/queues_push_target renderer/));
     is(join(' ', @{ $self->client(8000, timeout => 60)->post('/render', 'a') }{qw/status body/}),
        '201 a', "the README's two lines return the application's response");
 
