@@ -45,14 +45,14 @@ local function hidden(p, ids, cur)
 end
 
 
--- Removes up to left messages from the front of a stream that were sent at
--- the moment cutoff or before.  Returns how many may still be removed, and
+-- Removes up to left messages from the front of a stream that have expired by
+-- now.  Returns how many may still be removed, and
 -- when the first message that stays was sent, if it came so far.  cur is set
 -- where some of them may be in batches: these are taken apart until none is,
 -- the earliest to end first, which counts like removals.  gone.n counts the
 -- deleted ones; with gone.moves, they become dead letters instead.
-local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
-    local first = true
+local function sweep_stream(p, stream, prefix, now, left, cur, gone)
+    local cutoff, first = math.max(now - p.ret, prefix == '' and gone.skipped or 0), true
 
     -- a few at once, since bodies are read with the ids
     while left > 0 and (first or not Context.spent()) do
@@ -81,7 +81,8 @@ local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
             local target = gone.moves and Expiry.target(p)
 
             if gone.moves and not target then
-                return left, cutoff + Expiry.SUSPENSION
+                gone.skipped = nil
+                return left, now - p.ret + Expiry.SUSPENSION
             end
 
             while cur and hidden(p, ids, cur) do
@@ -99,7 +100,7 @@ local function sweep_stream(p, stream, prefix, cutoff, left, cur, gone)
 
             if not target then
                 gone.n = gone.n + Message.drop(p, stream, ids, raw)
-            elseif Expiry.move(p, target, ids, cutoff + p.ret) < #ids then
+            elseif Expiry.move(p, target, ids, now) < #ids then
                 return 0
             end
 
@@ -132,8 +133,12 @@ function Message.sweep(p, now, limit)
 
     Message.can_drop(p)
 
-    local h = call('HMGET', p.hot, 'cur', 'nb')
+    local h = call('HMGET', p.hot, 'cur', 'nb', 'sk')
     local batches = h[2] ~= '0'
+
+    -- No receive can reach the expired messages that the cursor has skipped, so they
+    -- stay expired even if the retention has been raised since.
+    gone.skipped = tonumber(h[3])
 
     if not (batches or gone.moves) and call('ZCARD', p.f) == 0 then
         gone.n = call('XTRIM', p.m, 'MINID', '~', Lib.text(cutoff + 1), 'LIMIT',
@@ -141,8 +146,8 @@ function Message.sweep(p, now, limit)
         left = left - gone.n
     end
 
-    left, a = sweep_stream(p, p.m, '', cutoff, left, batches and h[1], gone)
-    left, b = sweep_stream(p, p.z, 'z', cutoff, left, nil, gone)
+    left, a = sweep_stream(p, p.m, '', now, left, batches and h[1], gone)
+    left, b = sweep_stream(p, p.z, 'z', now, left, nil, gone)
     Totals.lose(p, 'ex', gone.n)
 
     -- there may be room again under the cap; w stays as whoever called us has
@@ -153,6 +158,10 @@ function Message.sweep(p, now, limit)
 
     if left <= 0 then
         return false
+    end
+
+    if gone.skipped then
+        call('HDEL', p.hot, 'sk')
     end
 
     call('HSET', p.hot, 'hx', Lib.text(min(a or now, b or now) + p.ret))

@@ -234,7 +234,9 @@ function ReceiveDue.select_new(queue, state, receive, count)
         return false
     end
 
-    if receive.cutoff and Lib.sent(state.cursor) <= receive.cutoff then
+    local skips = receive.cutoff and Lib.sent(state.cursor) <= receive.cutoff
+
+    if skips then
         from = Lib.text(receive.cutoff + 1)
     end
 
@@ -242,6 +244,7 @@ function ReceiveDue.select_new(queue, state, receive, count)
                                        Context.pull_bytes - receive.bytes)
 
     if entries[1] then
+        receive.has_skipped = receive.has_skipped or skips
         state.cursor, receive.wanted = entries[#entries][1], receive.wanted - #entries
         receive.entries = receive.entries and Lib.extend(receive.entries, entries)
                           or entries
@@ -314,6 +317,10 @@ local function take(queue, state, receive, due)
     if receive.waits then
         Waits.add(queue, receive.waits.added)
         Waits.remove(queue, receive.waits.removed)
+    end
+
+    if receive.has_skipped and receive.keeps_expired then
+        call('HSET', queue.hot, 'sk', Lib.text(receive.cutoff))
     end
 
     if receive.failures then

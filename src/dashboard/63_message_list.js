@@ -46,7 +46,7 @@ function messageFacts(message, state) {
   const { receiveCount, deliverAt, seq, groupId = message.attributes?.[GROUP_ATTRIBUTE] } = message
   return [
     message.bodyLost && badge("Body lost", "bad"),
-    state === "inFlight" && (message.nextAttemptAt ? badge("Waiting for retry", "warn") : badge("Running", "ok")),
+    state === "inFlight" && (message.nextAttemptAt ? badge("Retrying", "warn") : badge("Running", "ok")),
     h("span", {}, "sent ", moment(message.sentAt)),
     deliverAt && h("span", { class: state === "delayed" && "badge" }, "scheduled for ", moment(deliverAt)),
     receiveCount ? h("span", {}, `received ${plural(receiveCount, "time")}`) : !sourceOf(message) && h("span", {}, "never received"),

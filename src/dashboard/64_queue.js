@@ -154,7 +154,7 @@ function settingsCard(page, done) {
     q.warning && note(q.warning, "warn"),
     pairs(
       ...SETTINGS.map(([id, label, unit]) => !omitted[id] && [label, id === "maxBacklog" && !q[id] ? "unlimited" : (formats[unit] ?? count)(q[id])]),
-      q.fairGroups && ["Fair groups", q.maxInFlightPerGroup ? `on, at most ${count(q.maxInFlightPerGroup)} in flight per group` : "on, no limit per group"],
+      q.fairGroups && ["Fair groups", q.maxInFlightPerGroup ? `on, at most ${count(q.maxInFlightPerGroup)} running per group` : "on, no limit per group"],
       ["Retry delays", delaysText(q.retryPolicy) ?? "none"],
       ["Dead letters", ...(q.redrivePolicy
         ? ["to ", dead, ` after ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]

@@ -87,6 +87,13 @@ for my $action (qw/dead-letter delete/) {
 }
 
 is(current('c-delete'), 'delete, deletes', 'it is stored');
+
+$cli->ok(qw/queues update c-dead-letter --dead-letter-queue failed --max-receive-count 7/);
+is(current('c-dead-letter'), 'deadLetter, moves', 'an update of the count keeps it');
+like($cli->ok(qw/queues update c-dead-letter --on-expiry delete/)->{out},
+     qr/\b7 receives.*^On expiry +delete$/ms, 'and it can be changed alone');
+
+update(redrivePolicy => undef);
 is($cli->run(qw/queues update jobs/, @$_)->{status}, 2, "usage: @$_")
     for [qw/--on-expiry delete/], [@flags, qw/--on-expiry keep/],
         [@flags, qw/--on-expiry delete --no-dead-letter-queue/];

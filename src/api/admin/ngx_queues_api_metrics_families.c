@@ -207,8 +207,8 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_QUEUE_EXPIRED] =
         { ngx_string("queues_queue_messages_expired_total"),
           ngx_string("counter"),
-          ngx_string("Messages that expired since the queue was created or "
-                     "purged.") },
+          ngx_string("Messages deleted at expiry since the queue was created "
+                     "or purged.") },
     [NGX_QUEUES_API_QUEUE_FAILED_ATTEMPTS] =
         { ngx_string("queues_queue_failed_attempts_total"),
           ngx_string("counter"),

@@ -19,9 +19,9 @@ static queuectl_exit_e queuectl_queues_update(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_delete(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_purge(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_settings(queuectl_t *q,
-    queuectl_buf_t *body);
+    queuectl_buf_t *body, int is_update);
 static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
-    queuectl_buf_t *body);
+    queuectl_buf_t *body, int is_update);
 
 
 #define queuectl_setting_flag(member, label, ...)  { __VA_ARGS__ },
@@ -168,7 +168,7 @@ queuectl_queue_try_get(queuectl_t *q, const char *name, queuectl_answer_t *a)
 
 
 static queuectl_exit_e
-queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
+queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body, int is_update)
 {
     queuectl_exit_e  rc;
 
@@ -180,61 +180,56 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
     rc = queuectl_fields(q, settings, NULL, NULL, body, NULL);
     rc = rc ? rc : queuectl_subscription_policies(q, body);
 
-    return rc ? rc : queuectl_queues_policy(q, body);
+    return rc ? rc : queuectl_queues_policy(q, body, is_update);
 }
 
 
-/* the policy with onExpiry, whose values differ from those of the flag */
+/* The API replaces a whole policy, so an update repeats what it does not set. */
+
+static void
+queuectl_queues_keep_policy(queuectl_t *q, queuectl_buf_t *policy)
+{
+    size_t             i;
+    queuectl_span_t    current, value;
+    queuectl_answer_t  a = { 0 };
+
+    static const char  *members[][2] = {
+        { "dead-letter-queue", "deadLetterQueueId" },
+        { "max-receive-count", "maxReceiveCount" },
+        { "on-expiry", "onExpiry" }
+    };
+
+    if (queuectl_queue_try_get(q, q->arguments[0], &a)
+        && queuectl_json_member(a.json, "redrivePolicy", &current))
+    {
+        for (i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+            if (!queuectl_given(q, members[i][0])
+                && queuectl_json_member(current, members[i][1], &value))
+            {
+                queuectl_buf_member_json(policy, members[i][1], "");
+                queuectl_buf_add(policy, value.data, value.len);
+            }
+        }
+    }
+
+    queuectl_http_free(&a);
+}
+
 
 static queuectl_exit_e
-queuectl_queues_expiry_policy(queuectl_t *q, const queuectl_field_t *fields,
-    queuectl_buf_t *body)
+queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body, int is_update)
 {
     const char       *action;
     queuectl_buf_t    policy = { 0 };
     queuectl_exit_e   rc;
 
-    action = queuectl_text(q, "on-expiry");
-
-    if (strcmp(action, "dead-letter") == 0) {
-        action = "deadLetter";
-
-    } else if (strcmp(action, "delete") != 0) {
-        return queuectl_usage(q, "--on-expiry must be dead-letter or delete");
-    }
-
-    if (!queuectl_given(q, "dead-letter-queue")
-        || queuectl_given(q, "no-dead-letter-queue"))
-    {
-        return queuectl_usage(q, "--on-expiry needs --dead-letter-queue and "
-                                 "--max-receive-count, and excludes "
-                                 "--no-dead-letter-queue");
-    }
-
-    queuectl_buf_text(&policy, "{");
-
-    rc = queuectl_fields(q, fields, NULL, NULL, &policy, NULL);
-
-    if (rc == QUEUECTL_OK) {
-        queuectl_buf_member_text(&policy, "onExpiry", action);
-        queuectl_buf_text(&policy, "}");
-        queuectl_buf_member_json(body, "redrivePolicy", policy.data);
-    }
-
-    queuectl_buf_free(&policy);
-
-    return rc;
-}
-
-
-static queuectl_exit_e
-queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body)
-{
-    static const queuectl_field_t  policy[] = {
+    static const queuectl_field_t  fields[] = {
         { "dead-letter-queue", "deadLetterQueueId", QUEUECTL_FIELD_TEXT },
         { "max-receive-count", "maxReceiveCount", QUEUECTL_FIELD_NUMBER },
         { NULL, NULL, 0 }
     };
+
+    action = queuectl_text(q, "on-expiry");
 
     if (queuectl_given(q, "dead-letter-queue")
         != queuectl_given(q, "max-receive-count"))
@@ -243,16 +238,50 @@ queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body)
                                  "must be used together");
     }
 
-    if (queuectl_given(q, "on-expiry")) {
-        return queuectl_queues_expiry_policy(q, policy, body);
+    if (action && strcmp(action, "dead-letter") && strcmp(action, "delete")) {
+        return queuectl_usage(q, "--on-expiry must be dead-letter or delete");
     }
 
-    if (queuectl_given(q, "no-dead-letter-queue")) {
+    if (queuectl_given(q, "no-dead-letter-queue") && action == NULL) {
         queuectl_buf_member_json(body, "redrivePolicy", "null");
+
+        return queuectl_fields(q, fields, "redrivePolicy",
+                               "no-dead-letter-queue", body, NULL);
     }
 
-    return queuectl_fields(q, policy, "redrivePolicy", "no-dead-letter-queue",
-                           body, NULL);
+    if (action == NULL && !queuectl_given(q, "dead-letter-queue")) {
+        return QUEUECTL_OK;
+    }
+
+    queuectl_buf_text(&policy, "{");
+
+    rc = queuectl_fields(q, fields, NULL, NULL, &policy, NULL);
+
+    if (rc == QUEUECTL_OK && is_update) {
+        queuectl_queues_keep_policy(q, &policy);
+    }
+
+    if (rc == QUEUECTL_OK
+        && (policy.len == 1 || queuectl_given(q, "no-dead-letter-queue")))
+    {
+        rc = queuectl_usage(q, "--on-expiry needs a dead-letter queue: add "
+                               "--dead-letter-queue and --max-receive-count");
+    }
+
+    if (rc == QUEUECTL_OK) {
+        if (action) {
+            queuectl_buf_member_text(&policy, "onExpiry",
+                                     strcmp(action, "delete") ? "deadLetter"
+                                                              : "delete");
+        }
+
+        queuectl_buf_text(&policy, "}");
+        queuectl_buf_member_json(body, "redrivePolicy", policy.data);
+    }
+
+    queuectl_buf_free(&policy);
+
+    return rc;
 }
 
 
@@ -276,7 +305,7 @@ queuectl_queues_create(queuectl_t *q)
         queuectl_buf_member_text(&body, "kind", "fifo");
     }
 
-    rc = queuectl_queues_settings(q, &body);
+    rc = queuectl_queues_settings(q, &body, 0);
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
@@ -297,7 +326,7 @@ queuectl_queues_update(queuectl_t *q)
 
     queuectl_buf_text(&body, "{");
 
-    rc = queuectl_queues_settings(q, &body);
+    rc = queuectl_queues_settings(q, &body, 1);
 
     if (rc == QUEUECTL_OK && body.len == 1) {
         rc = queuectl_usage(q, "nothing to change; specify at least one "

@@ -134,7 +134,7 @@ queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 
     if (group_limit > 0) {
         queuectl_table_add(t, "Fair groups");
-        queuectl_table_print_cell(t, "on, at most %lld in flight per group",
+        queuectl_table_print_cell(t, "on, at most %lld running per group",
                                   group_limit);
 
     } else if (cJSON_IsTrue(cJSON_GetObjectItem(queue, "fairGroups"))) {

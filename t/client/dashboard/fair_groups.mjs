@@ -7,7 +7,7 @@ export async function fairGroups(t) {
   const fair = dialog(page).getByLabel("Fair groups")
   const limit = dialog(page).getByLabel(/^Max in flight per group/)
   const visible = async () => [await fair.isVisible(), await limit.isVisible()]
-  const summary = page.getByText("on, at most 3 in flight per group")
+  const summary = page.getByText("on, at most 3 running per group")
 
   await page.getByRole("button", { name: "Create the first queue" }).click()
   await dialog(page).getByLabel("Name", { exact: true }).fill("exports")

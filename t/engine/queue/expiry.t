@@ -126,6 +126,18 @@ for_each_kind 'the effect' => sub {
     is(totals($queue), '1 0', 'a missing copy deletes nothing');
 };
 
+for_each_kind 'the retention is raised after a receive has skipped the expired' => sub {
+    put($queue, '', "old$_") for 1 .. 300;
+    advance(61);
+    put($queue, '', 'new');
+    is(join(' ', map { $_->{body} } get($queue, 1)), 'new', 'a new message is delivered');
+
+    f('queue_update', "q$queue", ret => 86_400);
+    tend();
+    is(counts($queue), '0 1 0', 'none stays out of reach');
+    is(totals($queue), '300 0', 'they are dead letters');
+}, 'standard';
+
 for_each_kind 'every state' => sub {
     my @bodies = map { ("a$_", "b$_", "c$_", "d$_") } 1 .. 5;
 
