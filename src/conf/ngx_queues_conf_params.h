@@ -27,7 +27,8 @@
                                                    logged */
 
 #define ngx_queues_param_field(type, member)                                  \
-    .offset = offsetof(type, member), .size = sizeof(((type *) 0)->member)
+    .offset = offsetof(type, member),                                         \
+    .size = sizeof(__typeof__(((type *) 0)->member))
 
 
 typedef struct ngx_queues_param_s  ngx_queues_param_t;

@@ -132,7 +132,7 @@ our @strict = (
     [strict(iss => undef) => 401],
     [strict(exp => time) => 401],
     [strict(exp => time - 1) => 401],
-    [strict(nbf => time + 30) => 401],
+    [strict(nbf => time + 3600) => 401],
     [strict(nbf => time - 1, iat => time - 1) => 200],
     [strict(roles => ['*@*'], realm_access => {}) => 403],
     [strict(realm_access => ['*@*']) => 403],

@@ -576,8 +576,17 @@ for my $kind (qw/standard fifo/) {
 
         my ($rejected, $failed) = $queue->receive(maxMessages => 2);
 
+        my $limit = sub {
+            $client->patch($queue->path, { redrivePolicy => {
+                deadLetterQueueId => $dead->name, maxReceiveCount => $_[0] } });
+        };
+
+        # A last attempt with a reason would be dead-lettered immediately.
+
+        $limit->(2);
         $queue->dead_letter($text, $rejected);
         $queue->fail(600, "later $text", $failed);
+        $limit->(1);
         view($queue->path('/messages'), $dead->path('/messages'));
 
         return sub {
@@ -898,6 +907,12 @@ sub run_scenarios {
         if ($path =~ m{^$project/queues(?:/inbox)?$}) {
             delete $_->{updatedAt} for grep { $_->{name} =~ $declared }
                                        map { @{ $_->{queues} // [$_] } } @pair;
+        }
+
+        # Only the current build has an index of waiting retries to measure.
+
+        if (grep { ref eq 'HASH' && ref $_->{counts} && $_->{counts}{retrying} } @pair) {
+            delete $_->{counts}{approximateBytes} for @pair;
         }
 
         is_compatible(@pair, qr/AgeSeconds$|timeLag/i, "$round: GET $path");
