@@ -66,6 +66,44 @@ fails('no such colour', 2, qr/auto, always or never/,
 is($c->ok(qw/-j queues -q list --names/)->{json}[0]{name}, 'q',
    'flags of all commands stand anywhere');
 
+# An invalid value gives 2, whether queuectl or the server finds it.
+
+my $apis = NgxQueues::Server->new(node_of => $s, locations => 'location / { queues_api; }'
+    . ' location /v1/projects/ { queues_pubsub_api o; }'
+    . ' location /api/v1/ { queues_queen_api o/p; }');
+my %apis = (env => { QUEUES_URL => $apis->url }, stdin => "1\n2\n");
+my $long = 'x' x 2000;
+
+$c->ok(\%apis, split / /) for 'topics create news', 'topics subscribe news reader';
+
+for my $words (
+    'peek q --state failed',
+    (map { "messages $_ q --state failed" } qw/export reasons retry run-now/),
+    'messages search q text --state failed', 'messages delete q --state failed --yes',
+    'messages search q --since never', 'queues history q --range 1y',
+    'queues create a/b', 'queues update q --retention 30d', 'queues update q --on-expiry keep',
+    'queues update q --retry 2d', 'receive q --wait 1s -t 1d', 'change-visibility x -t 13h',
+    'subscriptions create q --url ftp://example.com',
+    'subscriptions create q --url https://example.com --format xml',
+    (map { ("send q $_", "send q $_ --lines --keep-going") }
+         '--delay 30d', '--deliver-at soon', '--group g', '--deduplication-id d', '-a ezgh.x=1'),
+    'topics update news --retention 1s', 'topics subscribe news other --filter kind',
+    "topics publish news --lines --ordering-key $long", 'topics publish news -a goog=1',
+    'subs seek reader --to soon --yes', 'subs extend reader x --deadline 1h',
+    'logs configure log --lease-time 500d',
+    map { "logs push log --lines --$_ $long" } qw/partition id trace/)
+{
+    my $r = $c->run(\%apis, split / /, $words);
+
+    is($r->{status}, 2, $words =~ s/$long/x.../r) or diag($r->{err});
+}
+
+is($c->run({ stdin => 'x' x 300_000 }, qw/send q --delay 1s -a a=1/)->{status}, 1,
+   'a rejected body gives 1, also with valid flags');
+is($c->run(\%apis, qw/subs extend reader x --deadline 1m/)->{status}, 1, 'as does an ack id');
+is($q->counts, '0 0 0', 'nothing was stored');
+$apis->finish;
+
 # the server says no
 
 fails('an unknown key', 4, qr/unauthenticated, 401.*rejected the key from QUEUES_KEY/s,

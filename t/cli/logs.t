@@ -80,10 +80,10 @@ is(options('kept')->{retentionSeconds}, 172800, 'it stays');
 is($c->run(qw/logs configure orders --dead-letters maybe/)->{status}, 2,
    'neither on nor off: usage');
 $r = $c->run(qw/logs configure orders --lease-time 500d/);
-is($r->{status}, 1, 'refused by the server: 1');
+is($r->{status}, 2, 'rejected by the server: 2');
 like($r->{err}, qr/leaseTime.*31536000.* \(400\)/,
      'with its words');
-is($c->run('logs', 'configure', "a\xff")->{status}, 1, 'no UTF-8');
+is($c->run('logs', 'configure', "a\xff")->{status}, 2, 'no UTF-8');
 is($c->run('logs', 'configure', 'x', '--task', "a\xff")->{status}, 2,
    'a label of none: usage');
 

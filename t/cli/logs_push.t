@@ -74,7 +74,7 @@ for my $bad ('hi', '{', '', '1 2', "\"\xff\"", '[1,]') {
 
 is($c->run({ stdin => "\xff" }, qw/logs push q --text/)->{status}, 1, 'no text');
 $r = $c->run(qw/logs push q 1 --partition/, 'x' x 1100);
-is($r->{status}, 1, 'refused: 1');
+is($r->{status}, 2, 'a rejected flag: 2');
 like($r->{err}, qr/partition.*1024.* \(400\)/, 'and why');
 
 # lines: more than a batch, in order; once more with the same ids

@@ -100,7 +100,7 @@ for my $words ('', '--dead-letter-queue dead', '--max-receive-count 3',
 }
 
 $r = $c->run(qw/queues update jobs --delay 2d/);
-is($r->{status}, 1, 'what the server refuses: 1');
+is($r->{status}, 2, 'a value that the server rejects: 2');
 like($r->{err}, qr/invalid_argument in delaySeconds, 400/, 'with the field');
 
 for (['queues update jobs --max-backlog 5 --retention 30d', '--retention 30d: expected 1m to 14d'],

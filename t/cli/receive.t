@@ -95,8 +95,8 @@ $c->ok('ack', handles($r));
 is($q->counts, '23 0 0', 'acknowledged');
 
 is($c->run('change-visibility', $handle)->{status}, 2, 'for how long? usage');
-is($c->run(qw/change-visibility x -t 13h/)->{status}, 1,
-   'longer than the API has: 1');
+is($c->run(qw/change-visibility x -t 13h/)->{status}, 2,
+   'longer than the API has: 2');
 
 # the handle is the permission: neither a project nor a key
 
@@ -156,7 +156,7 @@ is(@{ $c->ok(qw/peek q --state inFlight --json/)->{json} }, 1,
    'peek: in flight');
 is($q->counts, '12 1 0', 'nothing was received');
 like($c->ok(qw/peek q --state delayed/)->{err}, qr/no messages/, 'peek: none');
-is($c->run(qw/peek q --state odd/)->{status}, 1, 'peek: no such state');
+is($c->run(qw/peek q --state odd/)->{status}, 2, 'peek: no such state');
 
 # FIFO: the group and the sequence
 

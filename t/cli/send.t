@@ -95,7 +95,7 @@ for my $bad ('a', '=b') {
 }
 
 $r = $c->run(qw/send q a -a ezgh.x=1/);
-is($r->{status}, 1, 'refused by the server: 1');
+is($r->{status}, 2, 'rejected by the server: 2');
 like($r->{err}, qr/attributes/, 'with the field');
 
 $r = $c->ok(qw/send fifo a --group g --deduplication-id d/);

@@ -196,7 +196,7 @@ for my $words ('again --to 2026-01-01T00:00:00Z', 'again -y', 'again --ago x -y'
     is($c->run(qw/subs seek/, split / /, $words)->{status}, 2, "seek $words: usage");
 }
 
-is($c->run(qw/subs seek again --to soon -y/)->{status}, 1, 'no time: 1');
+is($c->run(qw/subs seek again --to soon -y/)->{status}, 2, 'no time: 2');
 is($c->run(qw/subs seek again --snapshot none -y/)->{status}, 3, 'no snapshot: 3');
 $c->ok(qw/snapshots delete before -y/);
 is($c->ok(qw/snapshots list -q/)->{out}, '', 'deleted');

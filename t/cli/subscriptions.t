@@ -44,7 +44,7 @@ is($c->run(qw/subscriptions create none --url/, $url)->{status}, 3,
    'of no queue: 3');
 
 $r = $c->run(qw{subscriptions create q --url http://a.example.com});
-is($r->{status}, 1, 'a URL that is refused: 1');
+is($r->{status}, 2, 'a URL that is rejected: 2');
 like($r->{err}, qr/invalid_argument in target\.url, 400/, 'with the field');
 
 # get, update, pause, resume, list

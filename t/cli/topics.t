@@ -35,7 +35,7 @@ $r = $c->run(qw/topics create plain/);
 is($r->{status}, 6, 'one that is there: 6');
 like($r->{err}, qr/^queuectl: .+\(ALREADY_EXISTS, 409\)\n/,
      'in the words of the server');
-is($c->run(qw/topics create 1/)->{status}, 1, 'a name that is none: 1');
+is($c->run(qw/topics create 1/)->{status}, 2, 'an invalid name: 2');
 is($c->run(qw/topics create abc --label x/)->{status}, 2, 'a label that is none: 2');
 
 is($c->ok(qw/topics get orders --json/)->{out}, body(qw/topics orders/), 'get');
@@ -169,7 +169,7 @@ for my $words ('topics subscribe orders x --retain-acked maybe',
 }
 
 $r = $c->run(qw/topics subscribe orders xyz --ack-deadline 5/);
-is($r->{status}, 1, 'a value that is refused: 1');
+is($r->{status}, 2, 'a value that is rejected: 2');
 like($r->{err}, qr/--ack-deadline 5: expected 10s to 10m/, 'with its flag and range');
 is($c->run(qw/topics subscribe none xyz/)->{status}, 3, 'no such topic: 3');
 is($c->run(qw/topics subscribe orders all/)->{status}, 6, 'one that is there: 6');

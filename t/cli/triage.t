@@ -163,7 +163,7 @@ is($dead->counts, '3 1 0', 'nothing has changed');
 
 my $result = triage('retry', $name, qw/--match m --destination nowhere/);
 
-like("$result->{status} $result->{err}", qr/^1 .*0 of 4 messages moved, 4 unchanged$/s,
+like("$result->{status} $result->{err}", qr/^2 .*0 of 4 messages moved, 4 unchanged$/s,
      'a rejected request');
 
 spurt("$dir/broken", '');

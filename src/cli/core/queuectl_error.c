@@ -15,6 +15,8 @@ static void queuectl_error_hint(queuectl_t *q, const char *code);
 static void queuectl_error_key(queuectl_t *q, int denied);
 static void queuectl_error_logs(queuectl_t *q, queuectl_answer_t *a,
     const char *text);
+static int queuectl_error_is_usage(queuectl_t *q, queuectl_answer_t *a,
+    const char *text);
 
 
 static queuectl_exit_e
@@ -212,9 +214,69 @@ queuectl_http_blamed(queuectl_answer_t *a, queuectl_buf_t *field)
 }
 
 
+/*
+ * Whether a value that the server found invalid is a flag or an argument.
+ * Only commands that send messages or handles have other input.  For those,
+ * the error must name a field that a given flag has set.
+ */
+
+static int
+queuectl_error_is_usage(queuectl_t *q, queuectl_answer_t *a, const char *text)
+{
+    int                     has_input, named;
+    size_t                  i;
+    const char             *arguments = q->command->arguments;
+    queuectl_buf_t          field = { 0 };
+    const queuectl_flag_t  *flag;
+
+    static const struct {
+        const char  *flag;
+        const char  *field;
+    } fields[] = {
+        { "attribute", "attribute" },
+        { "deadline", "ackDeadlineSeconds" },
+        { "deduplication-id", "deduplicationId" },
+        { "delay", "delaySeconds" },
+        { "deliver-at", "deliverAt" },
+        { "group", "groupId" },
+        { "id", "transactionId" },
+        { "ordering-key", "orderingKey" },
+        { "partition", "partition" },
+        { "trace", "traceId" },
+        { "visibility-timeout", "visibilityTimeoutSeconds" },
+    };
+
+    has_input = strstr(arguments, "HANDLE") || strstr(arguments, "ACKID");
+
+    for (flag = q->command->flags; flag && flag->name; flag++) {
+        has_input |= strcmp(flag->name, "keep-going") == 0;
+    }
+
+    if (!has_input) {
+        return 1;
+    }
+
+    if (queuectl_http_blamed(a, &field) && field.len) {
+        text = field.data;
+    }
+
+    named = 0;
+
+    for (i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+        named |= queuectl_given(q, fields[i].flag)
+                 && strstr(text, fields[i].field) != NULL;
+    }
+
+    queuectl_buf_free(&field);
+
+    return named;
+}
+
+
 queuectl_exit_e
 queuectl_http_failed(queuectl_t *q, queuectl_answer_t *a)
 {
+    int               usage = 0;
     const char       *named;
     queuectl_buf_t    code = { 0 }, message = { 0 }, field = { 0 };
     queuectl_span_t   error, inner;
@@ -243,6 +305,8 @@ queuectl_http_failed(queuectl_t *q, queuectl_answer_t *a)
         queuectl_error_member(error, "field", &field);
 
         if (a->status == 400) {
+            usage = strcasecmp(code.data, "invalid_argument") == 0
+                    && queuectl_error_is_usage(q, a, message.data);
             queuectl_range_restate(q, &message);
         }
 
@@ -252,6 +316,7 @@ queuectl_http_failed(queuectl_t *q, queuectl_answer_t *a)
         queuectl_error_hint(q, code.data);
 
     } else if (code.len) {
+        usage = a->status == 400 && queuectl_error_is_usage(q, a, code.data);
         queuectl_error_logs(q, a, code.data);
 
     } else {
@@ -264,5 +329,5 @@ queuectl_http_failed(queuectl_t *q, queuectl_answer_t *a)
     queuectl_buf_free(&message);
     queuectl_buf_free(&field);
 
-    return queuectl_error_status(a->status);
+    return usage ? QUEUECTL_USAGE : queuectl_error_status(a->status);
 }

@@ -318,6 +318,13 @@ queuectl_load_failed(queuectl_t *q, queuectl_load_t *l, size_t n,
     queuectl_exit_e  rc;
 
     rc = queuectl_http_failed(q, a);
+
+    /* an invalid flag would make every other line fail too */
+
+    if (rc == QUEUECTL_USAGE) {
+        return rc;
+    }
+
     i = queuectl_load_blamed(n, a);
 
     /* the line itself, where the batch is one line and is refused as such */
@@ -392,7 +399,7 @@ queuectl_load_end(queuectl_t *q, queuectl_load_t *l, queuectl_exit_e rc)
                       l->duplicates);
     }
 
-    if (rc == QUEUECTL_OK || rc == QUEUECTL_USAGE
+    if (rc == QUEUECTL_OK || (rc == QUEUECTL_USAGE && l->sent == 0)
         || (rc == QUEUECTL_FAILED && queuectl_given(q, "keep-going")))
     {
         return;

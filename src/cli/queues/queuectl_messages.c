@@ -87,6 +87,11 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "and JSON or form escapes. It also matches a whole message id or\n"
       "attribute, as NAME=VALUE. Unless a message is a dead letter, its time\n"
       "is when it was sent.\n\n"
+      "To find webhook failures by status, search for \"http 503\". A bare id\n"
+      "or number does not match a webhook's reason, because the whole batch\n"
+      "shares that reason. If a message's backlog file is lost, only its id,\n"
+      "group, reason and time can match; search for body_lost to list such\n"
+      "dead letters.\n\n"
       "  queuectl messages search orders-dead A-1042\n"
       "  queuectl messages search orders-dead --attribute customer=42\n"
       "  queuectl messages search orders-dead --since 2h --newest --max 20\n",
@@ -142,6 +147,8 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "Delete selected messages",
       "Select messages by id or with filters. Shows their number and asks for\n"
       "confirmation unless you pass --yes.\n\n"
+      "A filter also matches a running retry by its earlier failure. To keep\n"
+      "those messages, add --state retrying.\n\n"
       "  queuectl messages delete orders-dead --until 2d\n",
       queuectl_messages_delete_flags, queuectl_messages_delete },
 

@@ -92,6 +92,9 @@ const queuectl_command_t  queuectl_receive_commands[] = {
       "Receive and acknowledge all visible messages",
       "Each batch is acknowledged after it is written to stdout. To discard\n"
       "messages instead, use queuectl queues purge.\n\n"
+      "If a write fails, the unwritten messages are released without using\n"
+      "an attempt. If the reader of a pipe crashes, written messages can be\n"
+      "lost.\n\n"
       "  queuectl drain orders --json > orders.jsonl\n"
       "  queuectl send copy --jsonl --file orders.jsonl\n",
       queuectl_receive_drain_flags, queuectl_receive_drain },

@@ -108,7 +108,7 @@ queuectl_peek(queuectl_t *q)
     state = queuectl_scan_find_state(name ? name : "visible");
 
     if (state == NULL) {
-        return QUEUECTL_FAILED;
+        return QUEUECTL_USAGE;
     }
 
     scan.max = queuectl_number(q, "max", 10);
@@ -213,7 +213,7 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
     n = name ? 1 : QUEUECTL_SCAN_STATES;
 
     if (states == NULL) {
-        return QUEUECTL_FAILED;
+        return QUEUECTL_USAGE;
     }
 
     scan->bulk = 1;

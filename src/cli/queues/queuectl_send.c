@@ -59,6 +59,11 @@ const queuectl_command_t  queuectl_send_commands[] = {
       "must be UTF-8 and is stored byte for byte. Lines are sent in batches\n"
       "of 10. A batch is retried after a 429, a 5xx or a lost response. Its\n"
       "Idempotency-Key prevents duplicates.\n\n"
+      "--jsonl drops ezgh.* attributes, so use messages import to restore\n"
+      "enqueued requests. It rejects a misspelled field such as deliver_at,\n"
+      "and warns once about any other unknown field. A null field counts as\n"
+      "omitted. deliverAt needs Z or an offset, as in 2027-01-05\n"
+      "09:00:00+02.\n\n"
       "  queuectl send orders '{\"orderId\": 1}' --attribute source=shop\n"
       "  queuectl send orders --file order.json\n"
       "  queuectl send orders --file orders.txt --lines\n"
@@ -71,6 +76,9 @@ const queuectl_command_t  queuectl_send_commands[] = {
       "Keeps binary bodies, headers, groups and due times. Messages get\n"
       "new ids and are not marked as verified. It needs the permission\n"
       "queues.import.\n\n"
+      "Lines are read as in send --jsonl, but an unknown field is rejected.\n"
+      "If FIFO messages were delayed or in flight during the export, restore\n"
+      "their order first with jq -sc 'sort_by(.seq | tonumber)[]'.\n\n"
       "  queuectl messages import orders --file dead.jsonl\n",
       queuectl_import_flags, queuectl_import },
 
