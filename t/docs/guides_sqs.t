@@ -1,15 +1,18 @@
 #!/usr/bin/perl
 
 # Real SQS clients against "make run": the commands of docs/guides/sqs.md, which
-# run orders.py and tasks.py, and the programs t/client/sqs.py and sqs.mjs.
+# run orders.py and tasks.py, the programs t/client/sqs.py and sqs.mjs, and the
+# guide's settings for job frameworks.
 
 use strict;
 use warnings;
 
 use Test::More;
 
+use NgxQueues::Cli;
 use NgxQueues::Client;
 use NgxQueues::Docs 'blocks';
+use NgxQueues::Frameworks;
 use NgxQueues::Process qw/spawn reap gone stop free_port slurp temp_dir/;
 use NgxQueues::Wait;
 
@@ -32,8 +35,13 @@ wait_for { slurp("$dir/out") =~ /sqs\.env/ || gone($run) } 30;
 like(slurp("$dir/out"), qr{AWS_ENDPOINT_URL_SQS=http://127\.0\.0\.1:\d+$}m,
      'the endpoint is printed') or die "make run failed\n";
 
-my ($setup, @steps) = grep { $_->{kind} !~ /nginx|hcl/ } blocks('docs/guides/sqs.md');
-my $worker = pop @steps;
+my ($setup, @steps) = grep { $_->{kind} =~ /^(?:sh|text)$/ } blocks('docs/guides/sqs.md');
+my ($worker) = grep { $_->{text} =~ /celery -A/ } @steps;
+my $key = slurp("$dir/run/key") =~ s/\n//r;
+my $client = NgxQueues::Client->new(port => $port, key => $key);
+
+mkdir "$dir/bin";
+symlink NgxQueues::Cli::binary(), "$dir/bin/queuectl" or die "symlink: $!\n";
 
 sub start {
     my ($script) = @_;
@@ -41,7 +49,8 @@ sub start {
     my $out = "$dir/command" . ++$commands;
 
     return $out, spawn({ out => $out, death => 'TERM', env => {
-        HOME => $dir, PATH => "/usr/bin:$ENV{PATH}", MODULES => "$top/build/client",
+        HOME => $dir, PATH => "$dir/bin:/usr/bin:$ENV{PATH}", MODULES => "$top/build/client",
+        QUEUES_URL => "http://127.0.0.1:$port", QUEUES_PROJECT => 'acme/shop', QUEUES_KEY => $key,
         AWS_EC2_METADATA_DISABLED => 'true', PYTHONDONTWRITEBYTECODE => 1,
     } }, 'bash', '-euc', "cd $dir\n$setup->{text}$script");
 }
@@ -59,8 +68,7 @@ sub succeeds {
 sub is_empty {
     my ($queue) = @_;
 
-    my $counts = NgxQueues::Client
-        ->new(port => $port, key => slurp("$dir/run/key") =~ s/\n//r)
+    my $counts = $client
         ->get("/v1/organizations/acme/projects/shop/queues/$queue")->{json}{counts};
 
     return "@$counts{qw/visible inFlight/}" eq '0 0';
@@ -68,7 +76,7 @@ sub is_empty {
 
 my $output;
 
-for my $step (@steps) {
+for my $step (grep { $_ != $worker } @steps) {
     if ($step->{kind} eq 'sh') {
         $output = succeeds("guide, line $step->{line}", $step->{text});
     } else {
@@ -88,6 +96,9 @@ ok(wait_for(sub { is_empty($_) }, 30), "all messages of $_ were deleted")
     for qw/jobs orders.fifo celery/;
 
 stop($celery, 'TERM', 20);
+
+NgxQueues::Frameworks::test_all(start => \&start, client => $client, dir => $dir);
+
 ok(stop($run, 'INT', 20), 'the server stops');
 unlike(slurp("$dir/run/error.log") =~ s/^.*Queue "[\w-]*bounded" is full.*//mgr,
        qr/\[(?:error|crit|alert)\]/, 'no errors but the two full queues');

@@ -8,8 +8,13 @@ from celery import Celery, Task
 endpoint = urlsplit(os.environ["AWS_ENDPOINT_URL_SQS"])
 
 app = Celery("tasks", broker=f"sqs://{endpoint.netloc}")
-app.conf.broker_transport_options = {"is_secure": endpoint.scheme == "https"}
+app.conf.broker_transport_options = {
+    "is_secure": endpoint.scheme == "https",
+    "visibility_timeout": 120,
+}
 app.conf.task_acks_late = True
+app.conf.task_acks_on_failure_or_timeout = False
+app.conf.worker_prefetch_multiplier = 1
 
 
 @app.task(bind=True)  # type: ignore

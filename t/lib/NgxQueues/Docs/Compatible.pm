@@ -8,7 +8,9 @@ use warnings;
 
 my @elsewhere = (
     ['docs/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
-    ['docs/guides/sqs.md', 'sh', qr/./, 't/docs/guides_sqs.t'],
+    (map { ['docs/guides/sqs.md', $_, qr/./, 't/docs/guides_sqs.t'] } qw/sh python yaml/),
+    (map { ['docs/migrate.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python ruby js/),
+    (map { ['docs/testing.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python/),
     ['docs/api/queen.md', 'json', qr/"leaseId"|"noop"|"type"|"lease_expires_at"/,
      't/docs/shapes.t'],
     ['docs/api/queen.md', 'json', qr/"leaseTime"|"pagination"|"next"|"ready"/,

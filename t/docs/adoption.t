@@ -1,0 +1,162 @@
+#!/usr/bin/perl
+
+# The scripts of docs/migrate.md move jobs from a second broker's SQS API, from
+# Sidekiq and from BullMQ. The script of docs/testing.md runs that page's test.
+
+use strict;
+use warnings;
+
+use JSON::PP 'decode_json';
+use Test::More;
+use Time::Piece ();
+
+use NgxQueues::Docs 'block';
+use NgxQueues::Process qw/spawn reap free_port slurp spurt temp_dir/;
+use NgxQueues::Queue;
+use NgxQueues::RedisServer;
+use NgxQueues::Server;
+
+my $top = $NgxQueues::Process::top;
+my $dir = temp_dir();
+my $page = 'docs/migrate.md';
+my $secret = 's3cr3t' x 7;
+my $commands = 0;
+
+delete @ENV{ grep { /^AWS_|_proxy$/i } keys %ENV };
+symlink "$top/src", "$dir/src" or die "symlink: $!\n";
+symlink "$top/build/client/node_modules", "$dir/node_modules" or die "symlink: $!\n";
+
+spurt("$dir/$_.sqs", "$_ $secret $_ * *\n", 0600) for qw/aws queues/;
+spurt("$dir/credentials", join '', map {
+    "[$_]\naws_access_key_id = $_\naws_secret_access_key = $secret\n"
+} qw/aws queues/);
+
+my ($aws, $server) = map {
+    NgxQueues::Server->new(http => "queues_sqs_credentials $dir/$_.sqs;", locations =>
+        'location / { queues_sqs_api o/p; } location /v1/ { queues_api; }')
+} qw/aws queues/;
+my $redis = NgxQueues::RedisServer->new(port_only => 1);
+
+sub sh {
+    my ($name, $script) = @_;
+
+    my $out = "$dir/command" . ++$commands;
+    my $pid = spawn({ out => $out, death => 'TERM', env => {
+        HOME => $dir, PATH => "/usr/bin:$ENV{PATH}", PYTHONDONTWRITEBYTECODE => 1,
+        AWS_SHARED_CREDENTIALS_FILE => "$dir/credentials", AWS_DEFAULT_REGION => 'eu-west-1',
+        AWS_EC2_METADATA_DISABLED => 'true', REDIS_URL => 'redis://' . $redis->address,
+        QUEUES_KEY => $server->key, P => $server->url . '/v1/organizations/o/projects/p',
+        NGINX_BINARY => $ENV{TEST_NGINX_BINARY} || '/usr/sbin/nginx',
+        MODULE => $ENV{NGX_QUEUES_MODULE} // '', REDIS => 'standalone', LISTEN => '127.0.0.1',
+    } }, 'bash', '-c', "cd $dir\n$script");
+
+    is(reap($pid, 120), 0, $name) or diag(slurp($out));
+
+    return slurp($out);
+}
+
+my ($create, $export) = split /^/, block($page, qr/^export SEND_URL/m);
+
+sh('creates the queue', <<'END' . $create);
+api() { curl -fsS -H "Authorization: Bearer $QUEUES_KEY" -H 'Content-Type: application/json' "$@"; }
+END
+
+my $queue = NgxQueues::Queue->existing($server, 'o/p', 'emails');
+
+sub move {
+    my ($file, $pattern, %urls) = @_;
+
+    spurt("$dir/$file", block($page, $pattern));
+
+    my $command = block($page, qr/ \Q$file\E\b/) =~ s{http://127\.0\.0\.1:9324}{$server->url}er;
+
+    return sh($file, $export . join('', map { "$_=$urls{$_}\n" } keys %urls) . $command);
+}
+
+sub check_jobs {
+    my ($output, $data) = @_;
+
+    my ($scheduled) = @{ $queue->get('/messages?state=delayed')->{json}{messages} };
+    my $due = Time::Piece->strptime($scheduled->{deliverAt} =~ s/(?:\.\d+)?Z//r, '%Y-%m-%dT%T');
+
+    is($queue->counts, '61 0 1', 'the waiting, overdue and scheduled jobs are moved');
+    cmp_ok(abs($due->epoch - time - 86_400), '<', 3600, 'with their due time');
+    is_deeply(decode_json($scheduled->{body}), { name => 'Remind', data => $data },
+              'name and data');
+    is(scalar(() = $output =~ /was not moved/g), 1, 'a job after the retention is reported');
+    $queue->post('/purge');
+
+    return;
+}
+
+subtest SQS => sub {
+    my $old = NgxQueues::Queue->new($aws, name => 'old', fairGroups => \1);
+
+    $old->send(map { { body => $_, attributes => { n => "$_" } } } qw/a b c d e f g h i j/);
+    $old->send({ body => 'k', groupId => 'tenant' });
+    move('move.py', qr/import boto3/, OLD_QUEUE_URL => $aws->url . '/000000000000/old');
+
+    my %moved = map { $_->{body} => $_->{attributes} } $queue->drain;
+
+    is(join('', sort keys %moved), 'abcdefghijk', 'all messages are moved');
+    is("$moved{a}{n} $moved{k}{'ezgh.groupId'}", 'a tenant', 'with attributes and groups');
+    is($old->counts, '0 0 0', 'and deleted from the old queue');
+    $queue->post('/purge');
+};
+
+subtest Sidekiq => sub {
+    sh('enqueues jobs', <<'END');
+ruby -rsidekiq -e '
+def push(job) = Sidekiq::Client.push({ "class" => "Remind", "queue" => "emails", "args" => [7] }.merge(job))
+60.times { push({}) }
+[1, 30].each { |days| push("at" => Time.now.to_f + days * 86400) }
+push("queue" => "other", "at" => Time.now.to_f + 3600)
+failed = { "class" => "Remind", "queue" => "emails", "args" => [], "jid" => "failed" }
+Sidekiq.redis { |redis| redis.zadd("retry", Time.now.to_f - 60, failed.to_json) }'
+END
+    check_jobs(move('move.rb', qr/sidekiq/), [7]);
+
+    my $client = $redis->client;
+
+    is(join(' ', $client->call(qw/LLEN queue:emails/),
+            map { $client->call(ZCARD => $_) } qw/retry schedule/),
+       '0 0 2', "it stays, as does another queue's job");
+};
+
+subtest BullMQ => sub {
+    my $node = <<'END';
+node --input-type=module -e '
+import { FlowProducer, Queue } from "bullmq"
+const options = { connection: { url: process.env.REDIS_URL } }
+const queue = new Queue("emails", options)
+%s
+process.exit()'
+END
+
+    sh('adds jobs', sprintf $node, <<'END');
+for (let i = 0; i < 60; i++) await queue.add("Remind", {}, { priority: i % 2 })
+for (const delay of [1, 864e5, 30 * 864e5]) await queue.add("Remind", { user: 7 }, { delay })
+await queue.upsertJobScheduler("nightly", { pattern: "0 3 * * *" })
+await new FlowProducer(options).add({ name: "a", queueName: "emails", children: [{ name: "b", queueName: "emails" }] })
+END
+    check_jobs(move('move.mjs', qr/from "bullmq"/), { user => 7 });
+    like(sh('lists the rest', sprintf $node,
+            'console.log((await queue.getJobs()).map((job) => job.name).sort().join())'),
+         qr/^Remind,a,b,nightly$/m, 'it stays, as do the flow and the scheduler');
+};
+
+$_->finish for $aws, $server;
+
+subtest 'testing.md' => sub {
+    my %ports = map { $_ => free_port() } 18_080, 19_324, 18_085;
+    my $script = block('docs/testing.md', qr/mktemp/) =~ s/\b(1[89]\d{3})\b/$ports{$1}/gr;
+
+    spurt("$dir/test_jobs.py", block('docs/testing.md', qr/unittest\.TestCase/));
+    mkdir "$dir/t";
+
+    like(sh('the script runs', "export TMPDIR=$dir/t\n$script"), qr/^Ran 1 test.*^OK$/ms,
+         'and its test passes');
+    is(join(' ', glob "$dir/t/*"), '', 'nothing is left');
+};
+
+done_testing;
