@@ -294,7 +294,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanizePercentage }} of attempts fail"
-          description: "For the reasons, run 'queuectl messages reasons QUEUE --state retrying'."
+          description: "For the reasons, run 'queuectl messages reasons QUEUE', also on its dead-letter queue."
 
       - alert: QueuesProjectMemoryHigh
         expr: >

@@ -521,11 +521,11 @@ tests:
           - exp_labels: { severity: warning, organization: o, project: p, queue: all }
             exp_annotations:
               summary: "o/p all: 100% of attempts fail"
-              description: "For the reasons, run 'queuectl messages reasons QUEUE --state retrying'."
+              description: "For the reasons, run 'queuectl messages reasons QUEUE', also on its dead-letter queue."
           - exp_labels: { severity: warning, organization: o, project: p, queue: half }
             exp_annotations:
               summary: "o/p half: 50% of attempts fail"
-              description: "For the reasons, run 'queuectl messages reasons QUEUE --state retrying'."
+              description: "For the reasons, run 'queuectl messages reasons QUEUE', also on its dead-letter queue."
 
   - name: messages are lost to their consumers
     interval: 1m

@@ -270,8 +270,8 @@ until grep -qs orderId run/hooks.sqlite \
 done
 END
 
-    my ($delivered, $policy, undef, $limited, $paused, $resumed) =
-        ($self->after_quickstart(@blocks))[-7 .. -2];
+    my ($delivered, $policy, undef, $guarded, undef, $limited, $paused, $resumed) =
+        ($self->after_quickstart(@blocks))[-9 .. -2];
 
     like(slurp("$run/request.txt"), qr/^EZGH-Signature: t=.*"messages":\[\{/msi,
          'three commands deliver a signed batch to print_request.py');
@@ -280,6 +280,7 @@ END
     is($delivered->{status}{health}, 'healthy', 'the webhook is delivered');
     like(slurp("$run/hooks.sqlite"), qr/\{"orderId": 1\}/, 'and stored');
     is($policy->{retryPolicy}{pauseOn}[0], 410, 'the retry policy is set');
+    ok($guarded->{deadLettersOnExpiry}, 'and the dead-letter queue');
     is($limited->{rateLimit}{requests}, 100, 'and the rate limit');
     is("$paused->{state} $resumed->{state}", 'paused active', 'pause and resume');
 
