@@ -21,6 +21,19 @@
 -- What was received and is not in a batch is in d, by gid: the name, and after
 -- a line feed "seq,token,count,first,last,moment;" for each; the moment is the
 -- end of the visibility, or 0 where it is over.  g says "gid:h:t:d" then.
+--
+-- The scores of b are the deadlines of the batches in e.  The other keys are:
+--
+--     x           sorted set: group → a lower bound of its oldest send time
+--     y           sorted set: "gid:seq:name" → the end of its delay, for counts
+--                 and peek
+--     root:i:Q:W  hash: deduplication key → "id seq generation time".  W is a
+--                 window of 5 minutes.
+--     root:c:Q:D  hash: group → its last sequence number.  D is the day.
+--
+-- At most two keys i and two keys c exist, and they survive a purge.  An empty
+-- group gets a new gid with its next message.  If the clock goes back by more
+-- than a day, its sequence numbers can restart.
 
 local Fifo = ...
 local Lib, Hooks = require('lib.lib'), require('queue.hooks')

@@ -7,6 +7,12 @@
 -- A selection is what one claim takes: an array of runs, each with the group's
 -- name, its word, and the size and position "at" of its ids in scan.ids.
 -- selection.returned lists the groups that have messages to redeliver.
+--
+-- A receive removes groups from the front of o, and takes as many messages from
+-- each as it can.  A released group rejoins at the back, so a large group
+-- delays each other group by only one receive.  First deliveries share one
+-- batch record.  A timeout, or an operation on a part of the batch, moves its
+-- messages to d.  They are then redelivered before the rest of their group.
 
 local FifoReceive = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')

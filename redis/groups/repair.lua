@@ -4,6 +4,10 @@
 --
 -- The state field gr is the time of the next repair, or the position of a running
 -- one: "slots CURSOR", "turns SCORE" or "parked SCORE".
+--
+-- In steps of 100, a repair frees the slots whose message is not running,
+-- indexes the orphans of z, and adds missing groups to o.  It also makes o and
+-- g expire a day after the retention.
 
 local GroupRepair = ...
 local Lib, Groups = require('lib.lib'), require('groups.groups')

@@ -3,6 +3,16 @@
 -- queue/receive_due.lua leases them.
 --
 -- The state field tn is the last turn given.
+--
+-- The first groups of the key o share a receive, and move to the back.  A group
+-- leaves o when it is empty or at its limit, so blocked groups cost nothing.
+-- Maintenance moves due delayed messages into their groups, 500 per call, and
+-- each receive moves up to 50 itself.
+--
+-- The end of a delivery frees its slot, returns the group to o if it has
+-- messages, and wakes long polls.  A timeout has no call of its own, so its
+-- slot is freed when its wait begins or it is parked.  A late extension takes a
+-- slot even above the limit, because the job is running anyway.
 
 local Turns = ...
 local Lib, Groups = require('lib.lib'), require('groups.groups')

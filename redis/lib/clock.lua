@@ -1,5 +1,7 @@
 -- Recovers from a Redis clock that went back, which leaves stored times too far
 -- in the future.
+--
+-- Message timestamps stay at their last value until the clock catches up.
 
 local Clock = ...
 local Lib = require('lib.lib')

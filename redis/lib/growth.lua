@@ -4,6 +4,8 @@
 -- what a redrive needs.  Details, such as a failure reason, are stored only if
 -- there is room.  Without room, they may take a small share of the failed
 -- messages' size, so a sample of them still shows what went wrong.
+--
+-- That allowance is only in Lua's memory, because losing it does no harm.
 
 local Growth = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

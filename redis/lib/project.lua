@@ -1,4 +1,13 @@
 -- The keys of a project that all engines share.
+--
+--     root:w  The sharded channel for wake-up notifications
+--     root:t  sorted set, the maintenance schedule: resource → due time.  A
+--             member is Q for a queue, "l:Q" for a log, "w:Q" for deduplication
+--             records, "r:Q" for replies, or "m:Q" for an SQS move task.  In
+--             Pub/Sub, it is "x:Q" for a subscription's expiry, "g:T" for a
+--             topic's log, or "n:N" for a snapshot.
+--     root:a  expiring string, the maintenance lease:
+--             "worker@time-taken due-time"
 
 local Project = ...
 local try = redis.pcall

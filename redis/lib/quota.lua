@@ -7,6 +7,15 @@
 -- A project's size is estimated from the hash root:u, as its last measurement
 -- ("bytes", finished "at") plus what was admitted since ("added" - "base").
 -- Removals do not lower the estimate; only the next measurement does.
+--
+-- Admission charges up to MAX_CREDIT in advance, so most sends run no extra
+-- command.  A flood would outrun maintenance, so admission itself starts a
+-- measurement when half of the remaining room is used.  A project's
+-- measurements may take 10% of Redis's time after a burst of eight, or 3% while
+-- nothing is admitted.
+--
+-- Because of CEILING and ROUNDING, one request, with all its copies, can store
+-- at most 88% of the limit.
 
 local Quota = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

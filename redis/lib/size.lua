@@ -3,6 +3,10 @@
 -- A meter adds up keys: bytes is their memory, and cost the Redis time that
 -- measuring them took, estimated in microseconds.  Keys that are missing, empty
 -- or of another type count as 0.
+--
+-- Sampling starts at 10,000 messages for FIFO queues, ordered subscriptions and
+-- logs, and at about 250 MB for other resources.  Without MEMORY USAGE, 10
+-- messages per queue are sampled.
 
 local Size = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -1,4 +1,12 @@
 -- Logs: acks.  An ack commits a cursor; what failed holds it back.
+--
+-- Acknowledging a whole batch is one string comparison.  A partial ack scans
+-- the batch, so consumers that acknowledge individually should lease small
+-- batches.
+--
+-- Pushes and transactions are atomic, but a batch of acks runs in steps of
+-- whole partitions: up to 250 partitions, 4 MiB of request or about 2 MiB of
+-- dead letters.
 
 local LogAck = ...
 local Context, Convert = require('lib.context'), require('log.convert')

@@ -1,4 +1,8 @@
 -- Logs: what a push appends to a lane.
+--
+-- Redis keeps nginx's timestamp if it preserves the order and is at most 250 ms
+-- old, or 10 ms with delayedProcessing or windowBuffer.  Otherwise it rewrites
+-- the segment.
 
 local Append = ...
 local Lib, Convert = require('lib.lib'), require('log.convert')

@@ -1,4 +1,9 @@
 -- Logs: dead letters.
+--
+-- A row is the line "l:g:offset:ms:failed-at:retries:sealed:a:b:c:d:e",
+-- followed by five strings with the byte lengths a to e: the id, the producer,
+-- the error, the payload ("null" if it has expired) and the group.  sealed
+-- marks encryption.
 
 local LogDead = ...
 local Context = require('lib.context')

@@ -1,4 +1,8 @@
 -- Logs: the backlog of a queue, measured with a bounded amount of work.
+--
+-- A request reads at most 1,000 offsets, and searches 20 partitions for a
+-- group's start time.  After a start by time, an estimate includes a
+-- partition's earlier messages until the group pops it.
 
 local Depth = ...
 local Lib = require('lib.lib')

@@ -1,5 +1,13 @@
 -- Logs: what is due where nobody calls.  Messages leave by retention, in whole
 -- segments, from the heads of lanes; windows of ids leave when they are over.
+--
+-- ret and maxwait remove messages by age.  cret also requires that every group
+-- has consumed them.  It exempts a partition without cursors, and one that a
+-- group of mode a has not started.
+--
+-- A step removes up to 100 segments or 2 MiB, and inspects up to 100 partitions
+-- or 2,000 cursors.  Passes are ten times their duration apart, but between 5 s
+-- and 10 minutes.
 
 local LogDue = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

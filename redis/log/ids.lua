@@ -2,6 +2,15 @@
 -- An id is a hash there, which the caller of a push has made: Lua takes long to
 -- make a string of an id, and Redis more room to keep it.  Ids of a segment have
 -- one value, and a list of them says which one is where, if that is worth it.
+--
+-- The expiring hash root:li:Q:W maps an id's hash to "offset:ms" or
+-- "start:ms:", and "l:start" to the hashes of a segment's ids.  W is the
+-- window.  It lasts max(dedup, cret, 900 s) and is deleted as a whole, so at
+-- most two exist.
+--
+-- The hash is the first 14 bytes of the SHA-1 of the partition name, a newline
+-- and the id.  Equal hashes count as equal ids: finding any collision takes
+-- about 2^56 attempts, and matching a given id 2^112.
 
 local Ids = ...
 local Lib, Append = require('lib.lib'), require('log.append')

@@ -1,4 +1,5 @@
--- Logs: records of lanes, groups and cursors, and segments.
+-- Logs: records of lanes, groups and cursors, and segments.  log.lua has their
+-- formats.
 
 local Lane = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

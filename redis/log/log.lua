@@ -1,11 +1,98 @@
 -- Logs: queues of partitions (lanes) that are appended to, and groups of
--- consumers, each with a cursor on each lane.  docs/internals/logs.md has the keys.
+-- consumers, each with a cursor on each lane.  See docs/internals/logs.md.
 --
 -- What a call knows of a queue is a table t: its plan p, the numbers of its hot
 -- hash, and what the call has read and will write.  A call reads and decides
 -- first, and writes when nothing can fail any more.
 --
 -- { nil } is an empty list with room for one element: growing a table is slow.
+--
+-- Q is a random 12-character id.  Partition numbers (l), group numbers (g) and
+-- offsets start at 1.  Strings are stored as canonically escaped JSON, so
+-- newlines can separate them.  A project has these keys, after "root:":
+--
+--     ln, ll          hash: name → Q; sorted set: the names
+--     lz              hash: the maintenance mode, push and pop
+--     lN:NAMESPACE, lT:TASK, lG:GROUP
+--                     sorted sets: log names by label or group
+--     lNS, lTS, lGS   sorted sets: all namespaces, tasks and groups
+--     lKA, lKA:GROUP  sorted sets: dead letter "Q:row" → failure time; cleaned
+--                     lazily
+--     lw, lw:NAME     sorted sets: trace name → last use; "Q:trace:l:id" →
+--                     time.  Each keeps the latest 10,000.
+--     lW:NAME         hash: "Q:l:id" → its number of traces with that name
+--     lF              hash, for 24 hours: pop by label → "left:soon:last"
+--                     (find.lua)
+--     le:LEASE        expiring string: "Q:g:l" of each leased partition.  The
+--                     cursors are authoritative.
+--
+-- A log has these:
+--
+--     lq:Q            hash: v (format version), id, name, ns, task, ct
+--                     (creation time) and opt (JSON options)
+--     lh:Q            hash: the state, also called the hot hash
+--     lp:Q, ld:Q      hashes: partition name → l; l → partition record
+--     lm:Q            hash: "l:start" → a segment whose first offset is start
+--                     (ngx_queues_base_segment.h)
+--     la:Q            sorted set: l → activity sequence number
+--     lt:Q            sorted set, a sparse time index: "l:ms:start",
+--                     zero-padded to 12, 13 and 12 digits
+--     lo:Q            sorted set: nonempty l → its first segment's time, or its
+--                     next retention check
+--     li:Q:W, lj:Q:W  The index of ids: ids.lua and runs.lua
+--     lg:Q, lf:Q      hashes: group name → group record; deleted group with
+--                     dead letters → g
+--     lc:Q:g          hash: l → cursor
+--     lr:Q:g          sorted set, the ready set: l → earliest pop time
+--     lk:Q, lX:Q      hashes: row number → dead letter; "l:id" → row numbers
+--     lK:Q, lK:Q:g    sorted sets: the row numbers of all groups, or of one
+--     lv:Q, lu:Q      hashes: number → trace; "l:id" → trace numbers
+--
+-- The fields of the state hash:
+--
+--     s       "w:Q:lease:retry:delay:window:ret:cret:maxwait:dlq:enc:dedup:", then
+--             "minpop:name".  The flags in w are 1 if a pop waits, and 2 if a
+--             pop by label does.  Durations are seconds, except minpop.
+--     n       The counters below, as 6-byte big-endian integers, which saves
+--             decimal conversions in every push
+--     rr      The retention pass over consumed messages: due.lua
+--     o + g   "ct:mode:from:new" while the group's start is open: start.lua
+--     tr      The last trace number
+--     rl, rd  The positions of running partition and dead-letter repairs
+--
+-- The counters, in order:
+--
+--     act, seen            The last activity number; the highest that any group
+--                          has read
+--     last, reg            The time of the last push or registration; the time
+--                          that new messages must follow
+--     n, pushed            The messages stored, and those ever pushed
+--     lanes, groups, dead  The last partition, group and dead-letter numbers
+--     iw, is, ip, ir       The current id window; its start; 1 if a previous
+--                          one exists; the last window with ranges
+--     big                  The largest segment (bytes), to keep reads within
+--                          4 MiB
+--
+-- A partition record has three parts:
+--
+--     1  Six 6-byte integers: the next offset, the head offset, the last
+--        segment's start and time, the activity number and the creation time
+--     2  Two bytes with three 5-bit fields, lowest first: the segments plus
+--        8 KiB units since the last entry in lt, the last window with
+--        individual ids, and the last window with ranges.  A window is
+--        W mod 31 + 1, or 0 for none.
+--     3  The name
+--
+-- A group record is "g:seen:mode:from:ct:passed:base:consumed".  New cursors
+-- start at the head (mode a) or at the time from (mode t).  passed counts the
+-- offsets that its cursors have passed, and base the messages that it skipped
+-- by taking only new ones.  The estimated lag is pushed - base - passed.
+-- consumed is the time of the last commit.
+--
+-- A cursor is "committed:seg:lease:expiry:last:lastseg:retries:consumed",
+-- followed by the leased ids as lines.  last is the last leased offset.  seg
+-- and lastseg locate the segments after committed and last.  An expiry without
+-- a lease is the end of a retry delay.
 
 local Log = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -1,5 +1,14 @@
 -- Logs: scans a consumer group's partitions for a pop.  In this file and in
 -- collect.lua, c is the scan that Pop.read_pop() returns.
+--
+-- A push gives its partition the next activity number in la, unless no group
+-- has read the previous one.  A pop copies some entries above its group's
+-- "seen" from la to lr, then tries the partitions that have been ready for
+-- longest.  After 32 empty partitions, the worker must call again.
+--
+-- An exhausted partition leaves lr.  A leased one is scored with its lease
+-- deadline, so expired leases need no sweep.  A delayed one is rechecked within
+-- 10 s, because the settings and the clock may change.
 
 local Pop = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

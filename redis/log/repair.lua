@@ -3,6 +3,26 @@
 -- A push or pop counts the log's keys with one EXISTS.  The full check runs if
 -- that count changes, and every INTERVAL, because another log or an older node
 -- may have recreated a lost key with only part of its content.
+--
+-- The result of each lost key:
+--
+--     lm                  The gap is skipped and reported.  Its ids still count
+--                         as duplicates.
+--     ld                  Stored messages are skipped, but use memory until the
+--                         log is deleted.  Partitions get new ids.
+--     lh                  Rebuilt, with counts extrapolated beyond 10,000
+--                         partitions.  Deduplication may restart.
+--     lq                  Rebuilt with a new id and createdAt.  retryDelay and
+--                         the options that have no effect are lost.
+--     lp, la, lo, lK, lX  Rebuilt in steps.  Until lp is complete, a push can
+--                         create a second partition with the same name.
+--     lk                  The dead letters are lost.
+--     lg, lc              Retained messages are redelivered.
+--     lr, ll              Restored when used, as are the indexes of labels and
+--                         groups
+--     ln                  Logs in the maintenance schedule are recovered.
+--                         Others restart empty, and leave their keys behind.
+--     others              Not detected.  Calls work without that data.
 
 local LogRepair = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

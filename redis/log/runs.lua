@@ -2,6 +2,10 @@
 -- window has any between its first and its last one, the index has these two and
 -- nothing for each id.  So runs are in order, by their last ids, and whether an
 -- id is known is seen by the one that it would be in.
+--
+-- A push uses runs if it has 8 or more such ids for a partition.  A member of
+-- the expiring sorted set root:lj:Q:W has three lines: "l:" + the last id, the
+-- first id, and "start:ms".
 
 local Runs = ...
 local Convert, Ids = require('log.convert'), require('log.ids')

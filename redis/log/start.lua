@@ -4,6 +4,9 @@
 -- any partition, or a seek, fixes that start for all partitions.  Until then the
 -- start is "open": a pop that specifies its own start applies it to the cursors
 -- that it creates.
+--
+-- A pop without start parameters uses the start of the group's first pop from
+-- the queue.  "new" and "now" refer to the first pop that used them.
 
 local Start = ...
 local Lib, Lane = require('lib.lib'), require('log.lane')

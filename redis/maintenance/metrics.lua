@@ -1,6 +1,15 @@
 -- Metrics: which projects there are, and what is told of one and its queues, page
 -- by page.  What is due is not done here, and where it would have to be for exact
 -- numbers these are near enough.
+--
+-- The oldest age of a FIFO queue is a sample of ten groups.  A queue with a key
+-- of the wrong type is omitted.
+--
+--     ngxq:known           sorted set: the roots of all projects, refreshed
+--                          every 5 minutes of use
+--     ngxq:{ngxq:known}:x  sorted set: root → when a scrape found it empty.
+--                          After 15 unused minutes, it is forgotten along with
+--                          root:m.
 
 local Metrics = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

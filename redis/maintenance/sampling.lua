@@ -6,6 +6,11 @@
 -- remove it.  It is "DUE ACTIVE FROM": the time of the pass (ms), 1 if it has
 -- seen a recent change, and where it continues.  After the last pass it is
 -- briefly STOPPED, so that workers that check on the lease resume nothing.
+--
+-- The holder of the maintenance lease samples 20 queues per call.  A queue is
+-- quiet after an hour without a change.  STOPPED lasts 30 s, in which only a
+-- call that reports a use resumes the passes.  Older nodes delete a queue
+-- without its history, so this key expires too.
 
 local Sampling = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

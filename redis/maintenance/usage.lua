@@ -10,6 +10,9 @@
 --             of group names.  Older nodes leave it stale, hence its own time.
 -- base        The value of the field added when it began: see lib/quota.lua
 -- pass        The state of the pass in progress, as JSON
+--
+-- A project's figure omits idempotency keys, SQS receive attempts and
+-- unfinished snapshots.
 
 local Usage = ...
 local Lib, Size = require('lib.lib'), require('lib.size')

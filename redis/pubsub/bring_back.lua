@@ -14,6 +14,8 @@
 --
 -- A stream may be one of several that seek: the log of a topic, gg:T, a snapshot,
 -- gx:N, with N:0 of a FIFO one.  In gy is how many lines read from it.
+--
+-- From 90% of maxmemory, a seek replays only 4 MiB ahead of the acks.
 
 local BringBack = ...
 local Fifo, FifoSend = require('fifo.fifo'), require('fifo.send')

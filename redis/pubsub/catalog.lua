@@ -3,6 +3,30 @@
 -- Each kind has an index (name to id), a sorted listing of names, and a record
 -- for each id.  A lost index or listing is rebuilt from the other keys.  Repairs
 -- are written with try(), so read-only functions use them without storing them.
+--
+-- T, Q and N are the 12-character ids of a topic, a subscription and a
+-- snapshot.  The keys of Pub/Sub, after "root:", are:
+--
+--     gt, gs, gn        hashes: name → T, Q, N
+--     gl, gk, gm        sorted sets: the same names, for listing
+--     gt:T, gq:Q, gn:N  hashes: the records, which topic.lua, sub.lua and
+--                       snapshot.lua describe
+--     gz:T, gw:T        sorted sets: the names of a topic's attached
+--                       subscriptions, and of its snapshots
+--     gg:T              stream: the topic's log of retained messages, in the
+--                       field b
+--     gp:Q:G            stream: the messages published during a seek
+--     gx:N              stream: a snapshot's messages; if it is ordered, only
+--                       those published after its creation
+--     u:N:0, g:N:0, d:N:0, x:N:0
+--                       An ordered snapshot's initial backlog, as in
+--                       fifo/fifo.lua
+--     gflow:Q:G:TAG     hash, for 3 minutes: a mailbox of stream.lua
+--     gy                hash: "gg:T" or "gx:N" → the number of seeks that read
+--                       it.  Deleted data is kept until this is 0.
+--
+-- Every record has v (format version), name, ver (revision) and cfg, the JSON
+-- that the API returns.
 
 local Catalog = ...
 local Lib, Page = require('lib.lib'), require('lib.page')

@@ -1,5 +1,9 @@
 -- Pub/Sub: dead letters, which are published to another topic, where they are new
 -- messages, or dropped; and subscriptions that nobody uses.
+--
+-- A dead letter is published and removed from its subscription in one call.  A
+-- failed publish is retried after 10 s.  From 90% of maxmemory, so is a dead
+-- letter with several copies.
 
 local Forward = ...
 local Fifo, Context = require('fifo.fifo'), require('lib.context')

@@ -4,6 +4,12 @@
 --
 -- each member of which may be absent.  Its id in all subscriptions, and in the
 -- topic's log, is the same: "ms-n", by the topic's clock that never goes back.
+--
+-- In an ordered subscription, the FIFO group is "k" + the ordering key, or "m"
+-- + the id for a message without a key.
+--
+-- If a stream append fails, the call removes its earlier appends.  FIFO queues
+-- are written last, when nothing can fail.
 
 local Publish = ...
 local FifoSend, Context = require('fifo.send'), require('lib.context')

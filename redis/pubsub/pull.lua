@@ -1,4 +1,10 @@
 -- Pub/Sub: pull, and what ends a delivery or moves its end.
+--
+-- A pulled message is hidden for the ack deadline plus its backoff.  A nack
+-- leaves only the backoff, and backdates the receive time, so that Limits.HOLD
+-- blocks later extensions.  With exactly-once delivery, an ack is valid until
+-- the stored deadline minus the backoff.  Changing the retry policy during a
+-- lease therefore shifts that limit.
 
 local Pull = ...
 local Fifo, Coalesce = require('fifo.fifo'), require('lib.coalesce')

@@ -1,5 +1,23 @@
 -- Pub/Sub: restores a subscription's lost state hash and a topic's lost entries
 -- in the maintenance schedule.
+--
+-- Message keys recover as in queue/repair.lua.  The result of each other lost
+-- key:
+--
+--     gt, gs, gn          Rebuilt from references.  Unreferenced resources,
+--                         such as a topic without subscriptions, are lost and
+--                         leave their keys behind.
+--     gl, gk, gm, gz, gw  Computed for lists, and stored by the next create
+--     a record            Lists omit the resource, and requests get 503 until
+--                         it is deleted and recreated.  A subscription can
+--                         still be drained, unless it was seeking.
+--     h:Q                 Rebuilt.  Unacknowledged messages are redelivered,
+--                         and the totals restart.
+--     t                   A topic's first publish in each minute restores its
+--                         entries.
+--     a snapshot's u, g   A seek skips and reports those messages.
+--     gx, gg, gp          Those messages are lost without a report.
+--     s:K                 Push stops until the subscription is updated.
 
 local Restore = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -1,4 +1,13 @@
 -- Pub/Sub: seek.
+--
+-- A topic's log keeps messages for the topic's retention, or for the longest
+-- retention of a subscription with the flag r.  A seek reads within the topic's
+-- retention or, with r, within its own, back to the subscription's creation.
+--
+-- The sources to replay are a snapshot, or the topic's log and, for earlier
+-- messages, the previous generation and unfinished seeks.  Each pull, claim or
+-- maintenance call first replays up to 100 messages or 2 MiB through the
+-- filter.
 
 local Seek = ...
 local FifoDue, FifoSend = require('fifo.due'), require('fifo.send')

@@ -1,6 +1,10 @@
 -- Pub/Sub: snapshots.  One has what its subscription had not acknowledged when it
 -- was made: a copy of its stream, in gx:N, or of the messages and groups of a FIFO
 -- queue, in u, g, d and x of N:0.  What is published later comes to gx:N as well.
+--
+-- Besides the fields in catalog.lua, a record has t (the topic), filter, kind
+-- (s or f) and expire.  A draft also has its progress in source, cursor, bytes
+-- and backlog.
 
 local Snapshot = ...
 local FifoDue, Context = require('fifo.due'), require('lib.context')

@@ -4,6 +4,13 @@
 -- a record with an empty name and a short life, so that maintenance removes it if
 -- the client goes away.  The step that reaches the end of the stream also adds the
 -- snapshot to the topic's fan-out list, so no message is missed.
+--
+-- A step copies 1,000 messages or 4 MiB, or up to 10,000 messages to outrun the
+-- publishers.  A draft expires after 15 s, and a seek restarts its copy.  The
+-- copy of an ordered backlog is not in id order, so only ordered subscriptions
+-- can seek to it.
+--
+-- From 90% of maxmemory, an unordered snapshot of over 2 MiB is rejected.
 
 local SnapshotCopy = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -1,6 +1,34 @@
 -- Pub/Sub: subscriptions.  Each is a queue of the message engine, of the name
 -- gcp.sub.NAME, which the Queues API does not find: it is in none of its lists,
 -- and has no root:q:Q.  Its generations are those of queues.
+--
+-- A subscription's record has these fields besides those in catalog.lua:
+--
+--     t, ct, det    Topic id; creation time; 1 if it is detached
+--     vt, ret, ttl  Ack deadline, retention, inactivity before deletion (s)
+--     mrc, dlq      Maximum deliveries; the dead-letter topic's name, or "-" to
+--                   drop messages
+--     min, max      The retry backoff
+--     flags         o: ordered; e: exactly-once; r: retains acknowledged
+--                   messages
+--     filter        A program of ngx_queues_base_filter.h
+--     src           The remaining sources of a seek: see bring_back.lua
+--
+-- Its descriptor differs from a queue's.  Keys.plan_sub() describes the id.
+-- max is the largest body so far, rounded up to a power of two, which bounds
+-- reads.  ret is the topic's retention, if that is longer.  The state field use
+-- is the time of the last activity, which is written at most hourly.
+--
+-- A push subscription also has a record of push/subscription.lua, without a
+-- UUID or a secret.  Its field x has these lines, of which the last four may be
+-- empty:
+--
+--     1  The full subscription name, JSON-escaped
+--     2  w: wrapped; n: unwrapped; m: unwrapped with metadata
+--     3  "d" if there is a dead-letter policy
+--     4  The backoff, "MIN,MAX"
+--     5  The OIDC email
+--     6  The OIDC audience
 
 local Sub = ...
 local Lib, Project = require('lib.lib'), require('lib.project')

@@ -90,7 +90,7 @@ end
 
 
 -- sub_create: makes a subscription of a topic.
--- docs/internals/pubsub.md describes the settings.  An empty url means pull
+-- pubsub/sub.lua describes the settings.  An empty url means pull
 -- delivery.  active counts the project's active push subscriptions, or is -1 if
 -- unchanged.  Errors: EXISTS, IDTAKEN (Q or K is in use), NOTOPIC, NODLTOPIC,
 -- TOOMANY (the topic has 1,000), PROJECTLIMIT.

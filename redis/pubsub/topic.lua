@@ -3,6 +3,13 @@
 -- A topic keeps no messages by itself: a publish appends them to each of its
 -- subscriptions, which are queues (redis/pubsub/sub.lua), in one call.  T is a
 -- topic's id, like Q, N a snapshot's.
+--
+-- A topic's record has these fields besides those in catalog.lua:
+--
+--     ct, ret     Creation time; retention (s)
+--     last, fn    The last message id; the last filter number
+--     log, since  The log's retention; the time from which it is complete
+--     fan         The fan-out list: see sub.lua
 
 local Topic = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

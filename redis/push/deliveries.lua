@@ -1,6 +1,9 @@
 -- Settles several successful deliveries of a subscription in one call, and
 -- claims as many new batches.  They share the fixed cost of the call and of
 -- each command.
+--
+-- A call has up to ten deliveries.  Each keeps its own token and record, so it
+-- can fail alone.
 
 local Deliveries = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

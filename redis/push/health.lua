@@ -1,5 +1,10 @@
 -- Detects subscriptions that no worker delivers.  See "Unserved subscriptions"
 -- in docs/internals/push.md.
+--
+-- The record's field us is "fn ver time": since when it is unserved.  It
+-- applies only while its fencing token and version match the record, so no node
+-- has to clear it.  While a project has active subscriptions and messages,
+-- maintenance checks them at least once a minute.
 
 local Health = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

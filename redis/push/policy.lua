@@ -1,5 +1,8 @@
 -- A subscription's retry policy (field rp) and rate limit (rl), in the forms of
 -- ngx_queues_store_policy.h.  See "Rate limit" in docs/internals/push.md.
+--
+-- A claim takes a token only if it got messages.  One that is up to 10 ms late
+-- does not delay later ones, so timer jitter does not lower the rate.
 
 local Policy = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -1,6 +1,22 @@
 -- Claims of a subscription whose circuit breaker is open.  Each takes one
 -- message, chosen so that a run of bad messages does not look like an outage.
 -- See "Circuit breaker" in docs/internals/push.md.
+--
+--     probe  The message with the fewest receives
+--     new    An untried message: it has no receive, or one if batchSize is
+--            above 1
+--     sweep  An untried message of a small, quiet queue.  In a fair queue, also
+--            one of each of up to 150 groups since the last success.
+--
+-- Bad messages tend to be adjacent, so probes do not go in order.  A probe
+-- skips up to SKIP new messages or 2 MiB, and takes a random one of them.
+--
+-- Among skipped messages, retries and FIFO groups, a probe chooses from those
+-- of the first and last SCAN that have the fewest receives.  Half of the probes
+-- take the newest.  The others first try a random position in the whole
+-- backlog, and take it if it has no receive.
+--
+-- The queue of t/unit/pacing.t imitates this file, so change both together.
 
 local Probe = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')

@@ -1,5 +1,32 @@
 -- Subscriptions that only some workers can deliver.  See "Mixed nodes" in
 -- docs/internals/push.md.
+--
+-- These fields of a subscription's record are used here:
+--
+--     dc  Why the owner declined or offered it, as "fn ver time message"
+--     ad  The worker that adopted it
+--     df  The fencing token of the last owner that declined and knows fm
+--     ob  What the owner lacks, as "fn mark:time ..."
+--
+-- A worker's name ends with "+" and a checksum of its configuration and keys.
+-- After "~", it has a mark, a 24-bit hash, of each signature name and key id,
+-- or "*" if they are too many.  While the checksums differ, push_sync offers
+-- every worker the stalled subscriptions of root:px.
+--
+-- An owner postpones a message that it cannot sign by 3 s, and calls
+-- push_offer.  A worker's postponed messages return at no more than 100 per
+-- second, up to a delay of 10 minutes.  The offer is shown only to workers that
+-- have a missing mark.  It is stored in dc, so older nodes adopt it like a
+-- decline.
+--
+-- A legacy worker has no "+" in its name, and can neither decline nor adopt.
+-- On a subscription that it cannot deliver, the state "r" and placeholders in
+-- root:pd:K stop its claims.  While one is registered, workers without a
+-- resolver ("-nodns" in their name) get no share.
+--
+-- A rotation through a node that does not know fm stores a raw subscription's
+-- secret without its "!".  A newer node restores that when it next takes or
+-- updates the subscription, or reloads its settings.
 
 local Restricted = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -1,5 +1,54 @@
 -- Push subscriptions: create, get, list, update, pause and resume, rotate the
 -- secret, delete.  A queue has one at most.  K is a subscription's id, like Q.
+--
+-- The keys of push, in which W is a worker's name:
+--
+--     root:p         hash: Q → K
+--     root:v         sorted set: UUID + K, for listing in creation order
+--     root:s:K       hash: the subscription's record
+--     root:pa        set: the active subscriptions
+--     root:pf        set: those without an owner
+--     root:po:W      set: those that W owns
+--     root:px        set: those that some workers may be unable to deliver
+--     root:pw        sorted set: W → the deadline of its ownership lease; 0
+--                    while its subscriptions are being freed
+--     root:pd:K      sorted set: an open delivery's token → when it counts as
+--                    abandoned, 10 s after its timeout
+--     ngxq:{push}:m  sorted set: W → the deadline of its membership lease
+--     ngxq:{push}:n  hash: root → the number of active subscriptions
+--     ngxq:{push}:p  sorted set: root → change number
+--     ngxq:{push}:x  sorted set: root → when its count reached 0
+--
+-- The channel root:w carries "s" + K when a subscription changes.
+-- ngxq:{push}:w carries "m" when a worker joins or leaves, and "p" when a
+-- project's active count changes.
+--
+-- The fields of a record:
+--
+--     v, id, q, ver   Format version, UUID, queue id, settings version
+--     url             The endpoint, or "location:NAME"
+--     to, bs, mc      Timeout (s), batch size, max concurrency
+--     st              a: active; r: active but restricted; p: paused
+--     hd              Custom headers, as "NAMES ORIGIN CIPHERTEXT"
+--     rp              The retry policy, as "DELAY,DELAY STATUS,STATUS" (s)
+--     rl, rt          The rate limit, as "REQUESTS,PERIOD,BURST" (s); its
+--                     bucket: see push/policy.lua
+--     fm              "raw"; empty or absent for batches
+--     sec             Signing secrets, newest first, as "EXPIRY CIPHERTEXT"
+--                     pairs (s; 0: no expiry).  ngx_queues_base_seal.h has the
+--                     cipher.  If fm is "raw", each ciphertext starts with "!".
+--     ct, ut, ls      Times of creation, update and last success (s)
+--     o, fn           The owner; the fencing token, which each new owner
+--                     increments
+--     w               The current concurrency limit, which the next owner
+--                     inherits; 0 means mc
+--     fl, na          Whether the last delivery failed; the next attempt
+--     le              The last error, as "time class status message"
+--     nd, ne, nm      Totals: deliveries, failed ones, acknowledged messages
+--     dc, ad, df, ob  See push/restricted.lua
+--     us              See push/health.lua
+--     nc              See push/first_attempt.lua
+--     x               Pub/Sub's settings: see pubsub/sub.lua
 
 local Subscription = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

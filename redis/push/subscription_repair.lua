@@ -1,6 +1,11 @@
 -- Recovery of the indexes of push subscriptions: by queue, by creation time and
 -- the active set.  It reads every subscription of the project, so callers need
 -- evidence of damage.  In a read-only function the writes fail harmlessly.
+--
+-- If a record is lost, its subscription is gone, and the queue can get a new
+-- one.  After the loss of pf, pw or po:W, push_sync frees the orphaned
+-- subscriptions.  After that of the keys under ngxq:{push}, the owners see the
+-- change number go back, and report their projects again.
 
 local PushRepair = ...
 local Context, Report = require('lib.context'), require('lib.report')

@@ -1,4 +1,7 @@
 -- Acknowledging and receiving in one call.
+--
+-- If the ack fails and the receive succeeds, the worker releases the messages
+-- and returns 503.
 
 local AckReceive = ...
 local Report, Ack = require('lib.report'), require('queue.ack')

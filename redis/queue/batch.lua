@@ -2,6 +2,10 @@
 -- record for all of them instead of one for each.  The field of e is the token,
 -- its value the moment of the receive (ms) and the ids, separated by blanks; b
 -- has the token with the end of their visibility.
+--
+-- A receive of 2 to 100 consecutive new messages writes a batch.  A partial ack
+-- shortens it.  It is split into entries of f and d when it times out, or when
+-- one of its messages expires or changes its visibility.
 
 local Batch = ...
 local Lib, Key = require('lib.lib'), require('queue.key')

@@ -5,6 +5,11 @@
 -- sent, by which it keeps its messageId, and, in a dead-letter queue,
 -- ",Q,count,moment": the queue it was in before, how often it was received
 -- there, and when it was moved (ms).
+--
+-- The next receive, count or maintenance call moves a message atomically.  A
+-- failure with a reason moves it in the same call.  A redrive drops the
+-- origin's suffix.  A move always stores the origin, and lib/growth.lua decides
+-- whether there is memory for the reason.
 
 local Dead = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

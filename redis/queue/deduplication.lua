@@ -4,6 +4,9 @@
 -- body, or "k" and the digest of an Idempotency-Key.  Two hashes map keys to
 -- "id:0:generation time".  New keys go to the one that started later.  Once
 -- that is a window old, the other has fully expired and is reused.
+--
+-- The hashes are root:w:Q:0 and root:w:Q:1.  They survive a purge, and are in
+-- the maintenance schedule as "w:Q".
 
 local Deduplication = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

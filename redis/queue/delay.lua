@@ -15,6 +15,10 @@
 -- The state field sc is "LAST_SENT LONGEST_LEAD SHORT_DUE", over the scheduled
 -- messages since the delayed stream was empty.  SHORT_DUE is the last due time
 -- of those whose lead does not tell them from other delayed messages.
+--
+-- While a queue has scheduled messages, a delayed message has no age before it
+-- is due.  Its age then counts from its due time, and after a receive from its
+-- first receive.
 
 local Delay = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -4,6 +4,15 @@
 -- that meets one must not delete it.  While the dead-letter queue is damaged,
 -- expiry is suspended: hx moves ahead, and the messages stay deliverable.  Hidden
 -- ones would block their groups, and keep every receiver polling.
+--
+-- The move to a damaged queue is retried every 10 s.  A call moves at most 100
+-- messages or 2 MiB, and a FIFO message only after the earlier ones of its
+-- group.  A sweep that moves messages cannot use XTRIM and UNLINK, which delete
+-- unread entries.  An expired message that has also used its last attempt moves
+-- as an ordinary dead letter.
+--
+-- The effect of the setting oe is computed only in a sweep or for an expired
+-- message, so hot paths do not read it.
 
 local Expiry = ...
 local FifoSend, Context = require('fifo.send'), require('lib.context')

@@ -21,6 +21,16 @@
 --
 -- Their points have the counts retrying and failed_attempts.  A step without
 -- either has no point.
+--
+-- A step that 0.4.0 sampled shows no failures.  The minutes and the hours are
+-- each capped at 3.5 KiB, which keeps the hash below 8 KB.  Most samples
+-- rewrite about 100 bytes, and every tenth moves r to m.
+--
+-- A step without a sample has no point.  After an outage of up to 5 minutes,
+-- the next point includes the messages of the gap.  After a longer one they
+-- would look like a burst, so that minute's point is omitted too.  The hour's
+-- point still has them, unless a whole hour is missing.  A full Redis starts no
+-- new history.
 
 local History = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

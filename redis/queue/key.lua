@@ -1,5 +1,37 @@
 -- The fields of a queue descriptor that hold its keys: queue[Key.messages].
--- docs/internals/queues.md describes their contents.
+-- A key is root:LETTER:Q:G.  fifo/fifo.lua describes those of a FIFO queue.
+--
+-- A standard queue has these:
+--
+--     m     stream: undelayed and moved messages.  The fields are b, the body,
+--           and optionally a, the attributes (both raw JSON), and o, the origin
+--           (queue/dead.lua).
+--     z     stream: delayed and grouped messages.  It is separate, so that the
+--           cursor cur never skips them.
+--     y     sorted set: unreceived id of z → the end of its delay, or minus its
+--           group's number
+--     e     hash: batch token → "receive-time id id ..."
+--     b, f  sorted sets: batch token, or individually tracked id → visibility
+--           deadline
+--     d     hash: id → "token:count:first:last", which are the token field
+--           (queue/token_field.lua), the receive count, and the first and last
+--           receive times
+--     o     sorted set: fair group that may deliver → its turn.  Group 0 is m
+--           and the due messages without a group.
+--     g     hash, if groups have a limit: group → the slots that it holds, and
+--           the id of a running message → its group
+--
+-- An id is the stream id "ms-seq", with the prefix "z" in the delayed stream.
+-- Ids never repeat, even if the clock goes back: a purge saves the highest one
+-- as the descriptor's floor, and new ids stay above it.
+--
+-- Three kinds of score in f are not deadlines:
+--
+--     deadline - 10^14      A timed-out message that was inspected and is no
+--                           dead letter: queue/dead.lua
+--     score - 2 * 10^14     A dead letter that a redrive skipped:
+--                           queue/redrive.lua
+--     -(3 * 10^14 + group)  A parked retry: groups/parking.lua
 
 local Key = ...
 

@@ -1,4 +1,63 @@
 -- The names of all keys, and what the hot hash of a queue says.
+--
+-- Q is the 12 characters after "que_".  G is the generation, which starts at 1.
+-- A purge increments it, and unlinks the old keys in constant time.
+-- queue/key.lua describes the keys of a generation.  These keys outlast it:
+--
+--     root:n, root:n2  hashes: name → Q; a copy for recovery
+--     root:l           sorted set: the names, for listing
+--     root:r           hash: Q → how many queues have it as their dead-letter
+--                      queue
+--     root:j:KEY       string, for 24 hours: an idempotent create's request
+--                      hash and reply elements, one per line
+--     root:q:Q         hash: the settings of queue/settings.lua, the format
+--                      version v, and for recovery the generation gen
+--     root:h:Q         hash: the state, also called the hot hash
+--
+-- The fields of the state hash:
+--
+--     s               The descriptor, also called the plan:
+--                     "flags:Q:G:floor:KC:mrc:dlq:max:delay:vt:wait:ret:id:name".
+--                     K is the kind (s or f), and C is the setting cbd.
+--     cur             Standard: the last id received from m.  FIFO: when the
+--                     last delay ends.
+--     t, hx           The earliest time at which anything can be due, and at
+--                     which a message can expire
+--     nb, nf          The messages in flight in batches, and individually.  In
+--                     a standard queue, nf is an upper bound.
+--     rc              Standard: the last id that a redrive skipped
+--     sk              Standard: the send time up to which a receive has skipped
+--                     expired messages that have yet to move
+--     in, n           FIFO: the messages ever added, and those stored
+--     last, gid       FIFO: the last message id and group number
+--     dw, cw          FIFO: the current window of the key i, and the day of c
+--     ds              FIFO: "g" if SQS's DeduplicationScope is messageGroup.
+--                     In every API, a deduplication key then starts with "g",
+--                     the group and a newline.
+--     repair          The cursor of a running repair: over a FIFO queue's
+--                     groups, or over z
+--     mx, dd, oe, op  Copies of settings: queue/settings.lua
+--     ex, dl, dropped, rd, xt, faG
+--                     Totals and failed attempts: queue/totals.lua
+--     di, um, lf, zm  Lookups by id: queue/moved.lua
+--     sc              Scheduled messages: queue/delay.lua
+--     rn              The pass of run-now: queue/run_now.lua
+--     wa              The audit of waiting retries: retries/audit.lua
+--     gaps            fifo/remove.lua
+--     tn, gs, gr      Fair groups: the last turn, since when messages wait, and
+--                     the next repair
+--     v, bs           Only in format version 2: a copy of the version; the
+--                     generation, and how many messages had left at the last
+--                     check of the folders
+--     bf              The current backlog folder, its file count, and when it
+--                     was opened
+--
+-- Every command and argument costs time in Lua, so the descriptor packs the
+-- settings into one string.  Parsed descriptors are cached by that string, so
+-- they cannot be stale.  The cache holds over 6,000 queues, or fewer if
+-- maxmemory is below 1 GB.  An entry takes about 2,600 bytes, and the cache up
+-- to 5% of maxmemory (2.5 to 50 MiB).  Garbage can double that, and Redis 8
+-- counts it in used_memory.
 
 local Keys = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -2,6 +2,13 @@
 -- and miss what older nodes store.  An id gives the message's place in the queue
 -- that it was sent to.  Moved messages are found by a scan that the caller
 -- continues step by step.
+--
+-- In a standard queue, that place takes one read, and in a FIFO queue a binary
+-- search per group.  The scan starts at the first moved message.  A bulk
+-- request resumes the previous scan, except in a FIFO queue.  Once a redrive
+-- may have returned messages, an id that is not at its place needs the scan
+-- too.  In each worker, a project's scans take turns, so a request can outlast
+-- queues_redis_timeout.
 
 local Lookup = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')

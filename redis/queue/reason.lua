@@ -2,6 +2,8 @@
 -- message's attributes, the only place where older nodes accept more data.
 --
 -- Until then, a worker's reason is in the delivery's record: see token_field.lua.
+--
+-- A final push failure waits in root:dr:Q:TOKEN, for up to a day.
 
 local Reason = ...
 local Growth, Keys = require('lib.growth'), require('queue.keys')

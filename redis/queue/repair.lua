@@ -1,5 +1,37 @@
 -- Recovery from the loss of a key that holds or indexes a queue's messages.
 -- Repairs run in bounded steps and prefer a repeated delivery to a lost one.
+--
+-- The result of each lost key, by its letters (see also queue/records.lua):
+--
+--     q                      Rebuilt from h, and updatedAt resets.  SQS's tags,
+--                            move tasks and attributes that are not settings
+--                            are lost, except DeduplicationScope.
+--     h                      Rebuilt from q.  Messages in flight may be
+--                            redelivered, delayed ones after a scan of z in
+--                            steps of about 500.  The totals are wrong, and
+--                            scheduled messages count as delayed ones.
+--     n, l                   Rebuilt from n2 and n.  GetQueue by id restores a
+--                            name that is missing from both.
+--     r                      A dead-letter queue in use can be deleted (not
+--                            reported).
+--     t                      There is no maintenance until the next GetQueue.
+--     m, z, u, FIFO g        Those messages are lost (unreceived ones in m
+--                            without a report).
+--     d                      Receive counts restart, and handles become stale.
+--     standard b, e, f, y    The messages are redelivered once no other is
+--                            visible or in flight.  Delays may end early.
+--     standard o, g          Rebuilt within a minute.  Without g, messages in
+--                            flight hold no slots (neither is reported).
+--     rw                     Rebuilt by the audit.  Until then, waiting retries
+--                            count as running (reported only if the key had the
+--                            wrong type).
+--     FIFO o, k, f, x, b, e  Reindexed, about 100 groups per call
+--     FIFO c                 Sequence numbers restart (not reported).
+--     FIFO y                 The delayed count is wrong (not reported).
+--     ra, rx                 The queue's replies are lost (not reported).
+--     i, j, w                Deduplication ids and idempotency keys are
+--                            forgotten (not reported).
+--     bh, bt, br, bq         See docs/internals/backlog.md.
 
 local Repair = ...
 local Fifo, Entry = require('fifo.fifo'), require('queue.entry')

@@ -3,6 +3,8 @@
 -- A caller repeats its request until none remains.  Retries that fail again
 -- must not keep it going, so the requests share a pass, which covers the waits
 -- that had started when it began.  The state field rn is "G BEGAN LAST_STEP".
+--
+-- The scan reads f, because the index of waits can be incomplete.
 
 local RunNow = ...
 local Fifo, Records = require('fifo.fifo'), require('queue.records')

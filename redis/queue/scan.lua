@@ -4,6 +4,8 @@
 -- When its budget is spent, it sets scan.cursor to the first unread position:
 -- "Q G label phase score major-minor member".  The position is a sort key, not
 -- a rank, so it stays valid while messages are added and removed.
+--
+-- The cursor is also peek's page token.
 
 local Scan = ...
 local Expiry = require('queue.expiry')

@@ -1,6 +1,9 @@
 -- A queue's settings: its settings hash, their copies in its state hash, its
 -- arguments in queue_create, and the "settings" part of replies.  A record of
 -- settings has the strings by name.
+--
+-- Nodes of other versions can leave a copy missing or stale, so GetQueue,
+-- UpdateQueue and maintenance correct it from the settings hash.
 
 local Settings = ...
 local Lib, Report = require('lib.lib'), require('lib.report')
@@ -64,7 +67,8 @@ local LIST = {
     { name = 'oe', default = '0', copy = true },    -- on expiry: see below
 }
 
--- The values of oe.  It stays when the dead-letter queue is removed.
+-- The values of oe, which is 0 if unset.  It stays when the dead-letter queue is
+-- removed.
 local UNSET, DEAD_LETTER = '0', '1'                 -- 2: delete
 
 -- Older nodes replay every line of a stored reply, and expect this many.

@@ -1,5 +1,5 @@
 -- The approximate memory of a queue's messages, their indexes and its
--- deduplication records and replies.  docs/internals/queues.md describes the keys.
+-- deduplication records and replies.  queue/key.lua describes the keys.
 
 local QueueSize = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

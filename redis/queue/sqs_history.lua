@@ -4,6 +4,12 @@
 -- number and never write such a zero, so the mark is exact.  A standard queue
 -- keeps it in a delivery's last receive time.  A FIFO queue keeps it in the
 -- first receive time, where it means that SQS has received the message before.
+--
+-- When a marked message leaves its queue, it gets an exit record: the field
+-- "Q:G:ID" of the hash root:sx:Q, whose expiry is in root:sy:Q.  A dead
+-- letter's record is stored with the dead-letter queue.  It has that queue's G
+-- and, if it is a standard queue, the new id.  The FIFO ack of a redelivery
+-- stores its token with the same queue.  sqs/stale.lua applies the records.
 
 local History = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

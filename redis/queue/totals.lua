@@ -8,6 +8,9 @@
 -- letter, dropped likewise with nowhere to go, rd was redriven or deleted by
 -- id.  xt is when a message last expired (seconds); it counts only while there
 -- is an ex.
+--
+-- The hash root:m has a project's totals ex, dl and dropped.  They survive
+-- purges and deletions.
 
 local Totals = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -1,4 +1,13 @@
 -- Reads the reply to a message, and settles messages with one.
+--
+-- A read takes the reply and, if there is none, the message: one stream entry,
+-- or one field of a FIFO queue.  It never writes or scans, so a message that
+-- has moved counts as gone until it has a reply.
+--
+-- The notification "!Q,G,id" is published on root:w after a reply, a move, or a
+-- deletion by id.  A plain ack, a purge and expiry do not read messages, and
+-- publish nothing.  The sender learns of them with one more read when its wait
+-- ends.
 
 local ReplyCalls = ...
 local Fifo, Context = require('fifo.fifo'), require('lib.context')

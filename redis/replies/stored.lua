@@ -1,5 +1,15 @@
 -- The replies to a queue's messages: see docs/internals/replies.md.  This file
 -- keeps them; replies/calls.lua ties them to messages.
+--
+--     root:ra:Q  hash: "G,id" → "TAG EXPIRY TEXT".  The field bytes is the
+--                total, which counts 300 bytes of overhead per reply.
+--     root:rx:Q  sorted set: "G,id bytes" → expiry
+--
+-- TEXT is that of ngx_queues_base_reply.h, or empty if the response was too
+-- large.  Maintenance removes expired replies, as the member "r:Q" of its
+-- schedule.  Older nodes drop that member, and purge or delete a queue without
+-- these keys.  The keys therefore expire 25 hours after the last reply, and a
+-- read accepts only the queue's current generation.
 
 local StoredReply = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -4,6 +4,10 @@
 -- Once a minute, it compares a sample of the records and of the index.  A mismatch
 -- starts a pass over both.  The state field wa is the time of the next sample, or
 -- the position of the pass: "records CURSOR" or "index RANK".
+--
+-- The pass also indexes the waits of older nodes, and frees their slots.
+-- GetQueue, maintenance, history sampling and a receive at the in-flight limit
+-- trigger the audit.  It does not keep an idle project awake.
 
 local Audit = ...
 local Fifo, Lib = require('fifo.fifo'), require('lib.lib')

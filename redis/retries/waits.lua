@@ -4,6 +4,12 @@
 --
 -- The index decides no delivery, so a damaged one fails no call.  Older nodes do
 -- not keep it, and retries/audit.lua corrects it.
+--
+-- In a FIFO queue, the id is "gid:seq".  Two ZCOUNTs give the number of waiting
+-- retries, even before maintenance has begun the waits whose start has passed.
+-- A receive counts them only at the in-flight limit, and an ack touches the
+-- index only if its record has a failure or a wait.  The index expires a day
+-- after the retention.  Pub/Sub subscriptions have none.
 
 local Waits = ...
 local Lib, Keys = require('lib.lib'), require('queue.keys')

@@ -7,6 +7,12 @@
 --     seen        about when a node last declared the schedule (s)
 --     timing      a checksum of its expression and time zone, or its interval
 --     message     "G,id" of the last message, then ",gid:seq" in a FIFO queue
+--
+-- With overlap=skip, the last part makes the check one lookup.  A queue keeps
+-- 200 states, and a new one replaces the state that has been unused for
+-- longest.  So if a removed schedule returns unchanged, the gap counts as
+-- downtime.  The node whose offer is accepted counts the runs between the old
+-- and the new "through" as missed.
 
 local Schedules = ...
 local Fifo, FifoRequests = require('fifo.fifo'), require('fifo.send_requests')

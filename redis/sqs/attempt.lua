@@ -1,4 +1,10 @@
 -- ReceiveRequestAttemptId: a retried FIFO receive gets the same messages.
+--
+-- The string root:ra:Q:ID is "G token start-time id id ...".  It lasts for the
+-- visibility timeout, but at most 5 minutes.  While all its messages are in
+-- flight under that token, a retry returns them again.  The retry overrides any
+-- visibility change, and ignores MaxNumberOfMessages.  The messages are not
+-- released when a client disconnects, because a retry may already hold them.
 
 local Attempt = ...
 local Fifo, Coalesce = require('fifo.fifo'), require('lib.coalesce')

@@ -4,6 +4,9 @@
 --
 -- In replies, "tasks" is a count and then, for each: id, status, destination
 -- name, rate, moved, total, start time (ms).
+--
+-- Each step redrives up to 100 messages.  A task completes when it has moved as
+-- many as were visible at its start, or when no more can move.
 
 local Move = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -1,4 +1,20 @@
 -- SQS's rules for receipt handles that ack or visibility found stale.
+--
+-- On a standard queue, a delete with an outdated handle returns 200.  It
+-- deletes the message if the latest receive was through SQS, but not if it was
+-- through the Queues API or a push.  It also deletes a dead letter that SQS had
+-- received, unless that was received or moved since.  A visibility change works
+-- only after another SQS receive, and changes that receive's timeout.
+--
+-- On a FIFO queue, the delete fails while the message is in the queue, and for
+-- 5 minutes after another worker's delete.  It also fails for 12 hours after
+-- dead-lettering, even if the message was moved back.  Later, it returns 200
+-- and has no effect.  A visibility change always fails.
+--
+-- The exit records of queue/sqs_history.lua also end with a purge, or with a
+-- change of the source's RedrivePolicy.  As on AWS,
+-- ChangeMessageVisibilityBatch reports a stale handle as
+-- ReceiptHandleIsInvalid, and other calls report InvalidParameterValue.
 
 local Stale = ...
 local Fifo, Context = require('fifo.fifo'), require('lib.context')

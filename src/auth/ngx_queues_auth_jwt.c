@@ -1,4 +1,15 @@
 
+/*
+ * Keys are selected by "kid".  If no key has it, those without one are tried.
+ * A token without "kid" is tried against every key of its algorithm, at most
+ * eight.  A secret with a byte order mark or surrounding white space is tried
+ * both ways, and counts as two keys.
+ *
+ * "alg": "none" and "crit" are rejected, and "jwk", "jku", "x5c" and "x5u" are
+ * ignored.  The header and the payload have at most 128 members, and no
+ * duplicates.
+ */
+
 #include "ngx_queues_auth_jwt.h"
 #include "../base/jwt/ngx_queues_base_jwt.h"
 #include "../base/crypto/ngx_queues_base_wipe.h"

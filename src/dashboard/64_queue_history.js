@@ -1,5 +1,7 @@
 
 // A queue's charts: its stored history, continued with live samples.
+// The forecast uses the rate of the last minute, or the latest minutes of the
+// stored history if the page has just opened.
 
 /**
  * @typedef {{ at: number, counts: Record<string, number>, totals: Record<string, number> | null }} Sample

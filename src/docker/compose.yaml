@@ -54,7 +54,7 @@ services:
     volumes:
       - secrets:/var/lib/ngx_queues
 
-  # docs/operations.md explains the settings. No password, so publish no port.
+  # docs/operate/redis.md explains the settings. No password, so publish no port.
   redis:
     image: redis:8
     command: >

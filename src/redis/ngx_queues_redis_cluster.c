@@ -2,6 +2,9 @@
 /*
  * Keeps the slot map current, from CLUSTER SLOTS and MOVED.  The shards are
  * queried in turn.  The discovery connection is used only if none is ready.
+ *
+ * The map is refreshed after a MOVED, while a slot is not served, and every
+ * 30 s.  Discovery tries the seeds, then all known nodes.
  */
 
 #include "ngx_queues_redis_discovery.h"

@@ -1,4 +1,10 @@
 
+/*
+ * Sets up a connection, and uploads the function library if Redis lacks it.
+ * The upload may take 10 s, or queues_redis_connect_timeout if that is longer.
+ * Its limit doubles after each timeout, up to 640 s.
+ */
+
 #include "ngx_queues_redis_link.h"
 #include "ngx_queues_redis_error.h"
 

@@ -2,7 +2,8 @@
 /*
  * Calls that a cluster rejected before they ran: MOVED, ASK, TRYAGAIN and
  * CLUSTERDOWN.  The calls of the slot are held in order while the first one,
- * the probe, is retried on the slot's owner.  Only deadlines limit the retries.
+ * the probe, is retried on the slot's owner every 50 ms.  Only deadlines limit
+ * the retries.
  *
  * ASK is never followed.  With ASKING, a function would run on the part of a
  * project that has already migrated, and its writes could be overwritten.

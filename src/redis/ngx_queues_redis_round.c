@@ -11,6 +11,7 @@
  * message stored, by another connection, writes nothing; the mark, to which
  * nobody listens, does, and comes to the replicas after all that was before it.
  * A cluster does not replicate SPUBLISH, so each function writes a mark there.
+ * The channel is ngxq:round, and that key is root:mark, which lasts 1 s.
  */
 
 

@@ -1,5 +1,11 @@
 
-/* The life of a shard: opening, health checks and closing. */
+/*
+ * The life of a shard: opening, health checks and closing.
+ *
+ * Shards are checked every 500 ms, and an idle one gets a PING each second.
+ * After three checks without a byte, it counts as unavailable.  Calls that were
+ * sent before then wait for queues_redis_timeout.
+ */
 
 #include "ngx_queues_redis_shard.h"
 

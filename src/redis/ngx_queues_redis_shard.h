@@ -3,6 +3,9 @@
  * Shards and the routing of calls to them.  A shard is the set of connections
  * to one primary, so a failover replaces the shard.  Outside a cluster, all
  * keys are in slot 0.
+ *
+ * A worker uses up to three connections per primary, two for discovery, and one
+ * per sentinel.
  */
 
 #ifndef _NGX_QUEUES_REDIS_SHARD_H_INCLUDED_

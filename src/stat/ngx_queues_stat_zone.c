@@ -1,4 +1,11 @@
 
+/*
+ * Each megabyte of the zone holds the gauges of 128 workers, including exiting
+ * ones, and 40,960 slots for rate limits.  An organization or queue uses one
+ * slot until its bucket has refilled, and a queue that is addressed by name
+ * uses two.  Counters have up to 8 copies.
+ */
+
 #include "ngx_queues_stat_zone.h"
 
 #include <openssl/rand.h>

@@ -242,7 +242,4 @@ check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms,
     return $title ? "| $title | $limit |" : "| $limit (`$setting->{json}`";
 });
 
-check('docs/internals/queues.md', qr/^[|] Settings field(.*?)\n\n/ms, \@settings,
-      sub { "`$_[0]{field}`" });
-
 done_testing();

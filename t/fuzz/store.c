@@ -3,7 +3,7 @@
  * Replies to the store's operations, of any shape: the first byte chooses the
  * operation, the rest are bytes from Redis.  Whatever comes, done is called
  * once, with a result that holds what its code promises; messages are those
- * that a second reading of the reply finds, by docs/internals/queues.md.
+ * that a second reading of the reply finds, by redis/queue/receive.lua.
  */
 
 #include "store.h"

@@ -3,6 +3,10 @@
 # Searches a model of Sentinel's and Cluster's failover for histories in which
 # "queues_redis_replicas all" confirms a send that is then lost. The model is in
 # t/unit/failover. NGX_QUEUES_ROUNDS sets the number of histories per setup.
+#
+# The model has one failover, and finds only the losses in the first five rows of
+# the table in docs/operate/availability.md#losses-that-replicas-do-not-prevent.
+# t/soak/loss counts the losses of real servers.
 
 use strict;
 use warnings;

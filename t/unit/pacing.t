@@ -2,6 +2,12 @@
 
 # Simulates the pacing of a subscription whose messages are partly bad, or whose
 # application is down. "prove -v" prints the figures.
+#
+# They are the seconds that good messages wait on average, for each share of bad
+# ones. The queue has the settings of docs/examples/inbox.conf and gets 2 messages
+# per second for an hour, and the application responds in 50 ms. Each figure is
+# the worst of three runs. An undelivered message counts until the hour ends, so
+# 1,800 means that almost none arrived.
 
 use strict;
 use warnings;

@@ -73,7 +73,10 @@ ngx_queues_api_oidc_jwks(ngx_queues_api_t *api)
 }
 
 
-/* an hour is how long a new key is published before it signs: operations.md */
+/*
+ * an hour is how long a new key is published before it signs:
+ * docs/security.md#oidc-keys
+ */
 
 static void
 ngx_queues_api_oidc_answer(ngx_queues_api_t *api, ngx_str_t *document)

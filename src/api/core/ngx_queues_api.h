@@ -545,7 +545,13 @@ void ngx_queues_api_await(ngx_queues_api_t *api, ngx_queues_api_reply_pt reply,
 
 /*
  * For a loop over store calls, before its next one.  Returns 1, and ends the
- * request, if the client has disconnected.
+ * request, if the client has closed or half-closed its connection, but not
+ * before the fifth call.
+ *
+ * Requests by message id, GetQueue, the full view of ListQueues, metrics
+ * scrapes, Queen's overview, and SQS's GetQueueAttributes and queue lists stop
+ * in this way.  An interrupted delete or redrive by id is safe to retry.  Other
+ * requests that change data run to their end.
  */
 ngx_uint_t ngx_queues_api_abandoned(ngx_queues_api_t *api);
 

@@ -29,7 +29,11 @@ static ngx_int_t ngx_queues_api_not_applied(ngx_queues_api_t *api,
     const char *kind, ngx_str_t *name);
 
 
-/* docs/api/common.md has these lists */
+/*
+ * In these lists, case, a final "s" and an index do not matter.  A word ends at
+ * a capital letter, "_" or "-".  An option that only repeats a name from the
+ * path is ignored.
+ */
 
 static const ngx_str_t  ngx_queues_api_conditions = ngx_string(
     "dryRun validateOnly ifEmpty ifUnused etag");

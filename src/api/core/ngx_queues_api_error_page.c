@@ -6,6 +6,14 @@
  * erases the status, and with recursive_error_pages no trace is left at all.
  * So the target of each error page is wrapped in a script that yields the same
  * text and records the error as nginx evaluates it.
+ *
+ * If a rejected API request ends on a page of the site, the client gets that
+ * page with the original status.  The page's own status is used in three cases:
+ *
+ * - The request uses OPTIONS, or is for the dashboard.
+ * - The error_page names an external URL, or a named location that proxies.
+ * - The request was rejected outside an API location, or in the server block
+ *   under a path prefix.
  */
 
 #include "ngx_queues_api_site.h"

@@ -1,4 +1,10 @@
 
+/*
+ * Unauthorized requests and unknown routes are not rate limited, so that they
+ * cannot use up a tenant's tokens.  Nor are the receipt routes, because
+ * rejecting an ack only causes a redelivery.
+ */
+
 #include "ngx_queues_api.h"
 #include "../../stat/ngx_queues_stat.h"
 

@@ -3,6 +3,18 @@
  * The wait for a reply.  A waiter joins its message's wait list, and reads the
  * reply when Redis publishes the message's name.  A first read or the send
  * itself comes before that; see ngx_queues_http_look().
+ *
+ * There is one wait list per message and owner tag.  A sender joins it without
+ * a read.  The worker remembers recent notifications, so one that arrived
+ * during the send causes a read.  A duplicate or a reply URL reads first.  At
+ * most two requests wait per reply URL and worker.
+ *
+ * While the notification channel or Redis is unavailable, waiters poll.  A new
+ * subscription to the channel wakes all of them once.
+ *
+ * queues_requests_total records a request when its wait begins, with the status
+ * that it would get without a reply, but 202 in place of 503 or 504.  A slow
+ * application thus does not look like a fault of the broker.
  */
 
 #include "ngx_queues_api_reply.h"

@@ -1,5 +1,15 @@
 
-/* What ties a reply to its sender: the owner tag and the reply URL. */
+/*
+ * What ties a reply to its sender: the owner tag and the reply URL.
+ *
+ * The tag is an HMAC only if the request can be deduplicated.  Otherwise two
+ * anonymous callers with equal requests would share a tag.  The tag also keeps
+ * an earlier sender from reading a later one's reply if a message id or a FIFO
+ * position repeats after a failover.
+ *
+ * A token expires after the queue's retention, or 14 days if the queue is not
+ * declared, plus reply_ttl.
+ */
 
 #include "ngx_queues_api_reply.h"
 

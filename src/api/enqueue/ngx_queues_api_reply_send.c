@@ -1,5 +1,11 @@
 
-/* Sends a stored reply, whose headers the store has checked. */
+/*
+ * Sends a stored reply, whose headers the store has checked.
+ *
+ * An attacker can send a victim the URL of the attacker's own reply.  A reply
+ * URL therefore sets no cookie, is not cached, and has
+ * "Content-Security-Policy: sandbox".
+ */
 
 #include "ngx_queues_api_reply.h"
 

@@ -2,6 +2,9 @@
 /*
  * The error of an exactly-once request: it lists the ids that are not
  * confirmed.  The others have taken effect.
+ *
+ * Without a list of ids, the status is ABORTED if some were out of order, so
+ * that clients retry, and otherwise INVALID_ARGUMENT.
  */
 
 #include "ngx_queues_api_pubsub_ack.h"

@@ -1,6 +1,17 @@
 
 /*
  * StreamingPull.  See "Streams" in docs/internals/pubsub.md.
+ *
+ * sub_leases lowers the worker's upper bound on the outstanding messages: at
+ * the flow control limit, every 1,000 messages, and when a batch's first lease
+ * expires.  A lease that ended without a report in the mailbox has expired.  A
+ * silent client's batch is checked a second early, and stops pulls until it
+ * expires, so the stream cannot lease it again.
+ *
+ * A response has up to 100 messages.  The rate limit counts the first request,
+ * and each one with ack ids.  An error in handling ack ids ends the stream, so
+ * temporary_failed_ack_ids is never set.  After a reload, a stream whose client
+ * does not read is reset after about 3 s.
  */
 
 #ifndef _NGX_QUEUES_API_PUBSUB_GRPC_STREAM_H_INCLUDED_

@@ -1,5 +1,11 @@
 
-/* Applies an update mask to the field types that several resources have. */
+/*
+ * Applies an update mask to the field types that several resources have.
+ *
+ * A mask names at most 128 labels.  Clearing expirationPolicy.ttl means that
+ * the subscription never expires.  Clearing pushConfig.pushEndpoint clears all
+ * of pushConfig.
+ */
 
 #include "ngx_queues_api_pubsub_mask.h"
 

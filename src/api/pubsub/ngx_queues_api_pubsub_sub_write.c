@@ -148,7 +148,7 @@ ngx_queues_api_pubsub_write_config(ngx_queues_json_t *out,
 }
 
 
-/* the lines of docs/internals/pubsub.md */
+/* the lines of the field x: see redis/pubsub/sub.lua */
 
 static ngx_int_t
 ngx_queues_api_pubsub_push_options(ngx_queues_api_t *api,

@@ -3,6 +3,9 @@
  * Payloads at rest.  The store knows which queues want theirs sealed, and says
  * so where a push has them otherwise; then it comes again.  A worker remembers
  * some of these queues, so that it seldom does.
+ *
+ * A worker's first push to an encrypted queue thus takes an extra Redis call,
+ * and a push to more than 16 such new queues may get 503.
  */
 
 #include "ngx_queues_api_queen.h"

@@ -3,6 +3,9 @@
  * The first worker of each node offers every run to Redis, which accepts one
  * offer.  The node's wall clock is never used: each reply has Redis's time, and
  * the monotonic clock measures from there.
+ *
+ * Between runs, a worker calls schedule_check every 10 s.  That notices a step
+ * of Redis's clock, a failover or a recreated queue.
  */
 
 #include "ngx_queues_api_schedules.h"

@@ -1,4 +1,11 @@
 
+/*
+ * Decodes the requests of both protocols.  QueueUrl may be missing if the path
+ * names the queue.  A JSON integer may be written as 5.0 or "5", and the Query
+ * protocol also takes plural names.  Its responses are XML, whatever the Accept
+ * header says.
+ */
+
 #include "ngx_queues_api_sqs_decode.h"
 #include "../../base/json/ngx_queues_base_json.h"
 #include "../../base/json/ngx_queues_base_proto.h"

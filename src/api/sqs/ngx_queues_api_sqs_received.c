@@ -1,6 +1,10 @@
 
 /*
  * Writes received messages with the attributes that the request selects.
+ *
+ * A FIFO message that was sent without a deduplication id shows its body's
+ * SHA-256 as that id.  Digests cover the delivered text, after forbidden
+ * characters are replaced.
  */
 
 #include "ngx_queues_api_sqs_message.h"

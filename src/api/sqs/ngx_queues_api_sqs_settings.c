@@ -1,4 +1,10 @@
 
+/*
+ * A queue's attributes.  SQS neither shows nor resets onExpiry.
+ * FifoThroughputLimit is stored, and has no effect.  A policy has at most
+ * 8 KiB.  SqsManagedSseEnabled and KmsMasterKeyId remove each other.
+ */
+
 #include "ngx_queues_api_sqs_settings.h"
 
 

@@ -7,6 +7,9 @@
  *
  * The iv is a salt, of which the key is made, and the nonce.  The context is
  * authenticated with the text.
+ *
+ * The salt gives each payload its own key, so random nonces stay safe at any
+ * volume.
  */
 
 #ifndef _NGX_QUEUES_BASE_ENVELOPE_H_INCLUDED_

@@ -1,7 +1,7 @@
 
 /*
  * What stands for an id of a lane in the index of ids in Redis, as
- * docs/internals/logs.md says: the begin of a SHA-1, as Lua has to make the same and
+ * redis/log/ids.lua says: the begin of a SHA-1, as Lua has to make the same and
  * has no other hash.
  */
 

@@ -14,6 +14,10 @@
  *     plaintext  = numbers || project
  *     numbers    = queue (8 bytes; the high bits say what the spot is),
  *                  generation (6), spot (6 and 4, of FIFO 6 and 6), token (5)
+ *
+ * The token is random, and ties a handle to one delivery.  The Queues API's
+ * lists use the same scheme for their page tokens, and Pub/Sub's use
+ * AES-256-GCM.
  */
 
 #ifndef _NGX_QUEUES_BASE_HANDLE_H_INCLUDED_

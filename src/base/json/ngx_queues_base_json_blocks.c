@@ -2,6 +2,10 @@
 /*
  * Escapes and decodes strings 16 bytes at a time.  A JSON body has a quote in
  * most blocks, so searching for each one would be its largest cost.
+ *
+ * An enqueued body is validated and escaped in one pass, and decoded in one for
+ * its delivery.  This code needs SSSE3, and the fuzzer "escape" compares it
+ * with the portable code.
  */
 
 #include "ngx_queues_base_json.h"

@@ -2,6 +2,9 @@
 /*
  * Replies: the attribute with which a message asks for one, and the stored form
  * of the response.  See docs/internals/replies.md.
+ *
+ * The attribute is ezgh.reply, whose TAG is the owner tag in 32 hex digits.
+ * WAIT counts from the send, and TTL from the settlement.
  */
 
 #ifndef _NGX_QUEUES_BASE_REPLY_H_INCLUDED_

@@ -1,7 +1,12 @@
 
 /*
  * A segment of a log: what one push has put into one partition, or a piece of
- * it, as docs/internals/logs.md says.
+ * it.  It has up to 64 messages or 16 KiB.
+ *
+ * The line "ms:count:sealed:a:b:c:d" is followed by four strings with the byte
+ * lengths a to d: the producer, the ids as lines, the trace ids as lines, and
+ * the payloads' lengths.  Then come the payloads.  Each is raw JSON, followed
+ * by any headers as ,"headers":{...}. "sealed" marks encryption.
  */
 
 #ifndef _NGX_QUEUES_BASE_SEGMENT_H_INCLUDED_

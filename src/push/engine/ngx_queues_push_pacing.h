@@ -3,6 +3,44 @@
  * When a subscription claims, and which messages: the reconnect backoff,
  * Pub/Sub's backoff and the circuit breaker.  These functions are pure, and use
  * no clock or timer.  See "Pacing" in docs/internals/push.md.
+ *
+ *     FLOWING       After a success, or a new settings version.  Claims take
+ *                   any message.
+ *     RECONNECTING  After a failure that uses no attempt.  Claims take any
+ *                   message, after a backoff that doubles from 100 ms to 5 s.
+ *                   Any response ends the state.
+ *     NEW_FIRST     After a Pub/Sub failure.  Claims take messages that were
+ *                   never attempted.
+ *     BACKING_OFF   After an empty claim in NEW_FIRST.  Claims also take
+ *                   retries, once their backoff has passed.
+ *     BREAKER_OPEN  After consecutive failures, with a retry policy or
+ *                   "unwrap".  Claims are the probes of redis/push/probe.lua.
+ *
+ * In Pub/Sub, a rejected first attempt adds no backoff.  If a first attempt
+ * finds the endpoint unavailable (no response, 429, 502, 503 or 504), all
+ * messages wait 100 ms, doubling to 500 ms.  A failed retry makes new messages
+ * wait 100 ms, doubling to 2 s, and retries 100 ms, doubling to 60 s.  Up to
+ * three rejected retries directly after a success neither back off nor halve
+ * the concurrency.
+ *
+ * The breaker ignores a failure if its messages were first received before the
+ * last success, or if the settings have changed since.  Each closing doubles
+ * the threshold of five failures, up to 40, so that a stream of mostly bad
+ * messages keeps flowing.  Consecutive successes lower it by one each, but not
+ * within 60 s after a run of five failures.
+ *
+ * While the breaker is open, the interval between probes doubles from 1 to
+ * 60 s.  For an untried message, it is at most 15 s.  Sweeps run in between,
+ * 250 ms after a failure.
+ *
+ * A Retry-After can mean the whole application or one tenant.  A delivery that
+ * begins and succeeds during it shows that it is not the whole application.
+ * For the next 60 s, no Retry-After then delays a probe.
+ *
+ * A retry's timeout does not halve the concurrency if another message has
+ * succeeded since its first attempt, because the endpoint then works.  A
+ * response that becomes a reply, and a 429 to a request that asks for one,
+ * neither open the breaker nor lower the concurrency.
  */
 
 #ifndef _NGX_QUEUES_PUSH_PACING_H_INCLUDED_

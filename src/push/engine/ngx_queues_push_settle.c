@@ -1,4 +1,10 @@
 
+/*
+ * Settlement uses the claim's token, so it is idempotent.  While Redis is
+ * unavailable, it is retried until the messages would be visible anyway.  If no
+ * byte was sent, the messages are released without counting the receive.
+ */
+
 #include "ngx_queues_push_engine.h"
 #include "../../redis/ngx_queues_redis_status.h"
 

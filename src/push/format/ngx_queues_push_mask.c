@@ -2,6 +2,9 @@
 /*
  * Finds the credentials of a failed request, which its response may quote.
  * They are read from the request itself, so a successful one costs nothing.
+ *
+ * They are masked in the response's first 512 characters, and only then is the
+ * excerpt cut to 200.
  */
 
 #include "ngx_queues_push_format.h"

@@ -59,7 +59,7 @@ ngx_queues_push_pubsub_configure(ngx_queues_push_config_t *config,
 }
 
 
-/* as docs/internals/pubsub.md has its lines, of which the last ones may be empty */
+/* as redis/pubsub/sub.lua has its lines, of which the last ones may be empty */
 
 static ngx_int_t
 ngx_queues_push_pubsub_parse(ngx_queues_push_config_t *config,

@@ -1,5 +1,12 @@
 
-/* Fresh signatures for unwrapped messages that were verified on arrival. */
+/*
+ * Fresh signatures for unwrapped messages that were verified on arrival.
+ *
+ * If a node lacks a message's signature or proof key, the message waits without
+ * using an attempt.  The node delivers it with its stored headers only if no
+ * other running node has a name or key that it lacks, or runs an older version.
+ * Two schemes without "text=" cannot be told apart.
+ */
 
 #include "../engine/ngx_queues_push_ability.h"
 

@@ -2,6 +2,9 @@
 /*
  * Location targets: the subrequest runs the location's phases, and two filters
  * capture its response.
+ *
+ * They keep the status and up to 64 KiB of the body, or 1 MiB for a reply.  Lua
+ * then applies the queue's own limit to a reply.
  */
 
 #include "ngx_queues_push_client.h"

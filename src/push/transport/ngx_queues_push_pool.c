@@ -1,4 +1,11 @@
 
+/*
+ * Idle connections to URL targets.  One is kept for up to 4 s, and reused only
+ * for the same scheme, host, port and checked address.  If it turns out to be
+ * closed, the request is resent once, but only if the endpoint cannot have
+ * received all of it.
+ */
+
 #include "ngx_queues_push_client.h"
 
 

@@ -5,6 +5,9 @@
  * A library is shared by all databases of a server, so no key can record who
  * uses it.  CLIENT LIST covers all databases, and the name of a connection that
  * calls functions ends with "@" and the name of its library.
+ *
+ * An unused library stays while less than 10% of maxmemory is free, or while a
+ * client might be a node of an unknown version.
  */
 
 #include "ngx_queues_redis_inspect.h"

@@ -11,6 +11,40 @@
  *
  * No increment travels alone, because its loss would prove nothing.  This file
  * decides when to read a mark, _reading.c reads it, and _mark.c compares.
+ *
+ * A mark is ngxq:node:ID:{TAG}:mark, and queues_zone has the known values.  A
+ * loss is reported once, and low readings from a replica or a former primary
+ * are ignored.  In a cluster, a mark is in the slot of the first project that
+ * sent to the shard, and a node has at most 256.  A mark expires 7 days after
+ * its node stops.
+ *
+ * A worker increments the mark after a pause of 5 ms, and otherwise every 16
+ * calls or 256 messages.  Worker 0 also reads the marks every 2 s.
+ *
+ * The node moves to the next of eight fields after a reconnect, a reload or a
+ * loss.  Until that field has counted a confirmed send, each increment also
+ * reads all fields.  A field that Redis has lost entirely gets a new name when
+ * its turn comes, so its value in a backup cannot hide later sends.  A ninth
+ * field counts the sends of workers that are still connected to a former
+ * primary.
+ *
+ * These losses are not reported:
+ *
+ * - only the end of a burst: at most 15 calls per worker, sent within 75 ms;
+ * - a loss after which nginx restarts or queues_zone is resized before the next
+ *   reading, as when one machine runs nginx and Redis and crashes;
+ * - single keys, and writes other than sends;
+ * - sends that another history outnumbers in the same field, which needs eight
+ *   field changes since the histories diverged, or two running primaries behind
+ *   one IP address or socket path;
+ * - the sends that reveal a FLUSHALL, if an earlier backup is restored before
+ *   the next increment;
+ * - sends that an exiting worker confirms on its former Redis, after a reload
+ *   changed queues_redis;
+ * - a mark that Redis may have evicted or expired, or that is missing after a
+ *   reload selected another Redis;
+ * - in a cluster, a slot without a mark that is lost just after it migrated,
+ *   and sends to a shard while its mark migrates.
  */
 
 #include "ngx_queues_redis_loss.h"

@@ -3,6 +3,37 @@
  * Decides whether a primary may be used, and whether a send is confirmed.  The
  * result depends only on the arguments, so t/unit/failover.t can search for
  * losses.  See "Fencing" in docs/internals/redis.md.
+ *
+ * The inputs are the primary's list of replicas and the witnesses' testimonies.
+ * Each worker polls both twice a second.  The number of replicas that the
+ * witnesses know falls only while they confirm the primary.
+ *
+ * A sentinel confirms if it names the primary and had a reply from it within
+ * 2.5 s.  One that names another primary with a higher epoch overrules the
+ * rest.  A reset or a restart sets last-ok-ping-reply to 0 without any reply,
+ * so that age counts only if it differs from last-ping-sent.  In a cluster,
+ * each primary that responds confirms.
+ *
+ * Without a lease, calls wait.  Once a replica has also been missing for 2 s,
+ * they are rejected, and the worker looks for another primary.  With Sentinel,
+ * queues_zone keeps the known replicas, so a new worker misses a replica that
+ * the sentinels have forgotten.
+ *
+ * "queues_redis_replicas all" has three more rules:
+ *
+ * - A missing replica counts until the witnesses confirm the primary from at
+ *   least 1 s after it went missing.  A worker tracks up to 64 replicas per
+ *   primary, by address.
+ * - ROLE follows each WAIT, which gives only a number.  The replicas that
+ *   acknowledged are those with the highest offsets.  If a new one ended the
+ *   wait in the place of another, it counts from then on, and the worker waits
+ *   again.
+ * - A new worker needs one confirmation, because it cannot know which replicas
+ *   were there before.  If the witnesses know more replicas than it sees, those
+ *   count as missing.  It holds sends for up to 4 s meanwhile, so a long-dead
+ *   replica fails no send after a reload with Sentinel.  A worker that was
+ *   fenced needs a confirmation too, because a new replica can reuse an
+ *   address.
  */
 
 #ifndef _NGX_QUEUES_REDIS_VERDICT_H_INCLUDED_

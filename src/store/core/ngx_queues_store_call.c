@@ -27,7 +27,7 @@ static void ngx_queues_store_call_error(ngx_queues_store_call_t *call,
 const ngx_queues_store_hooks_t  *ngx_queues_store_hooks;
 
 
-/* the codes of docs/internals/architecture.md */
+/* the CODE of a function's error, "QUEUES CODE text" */
 
 static ngx_queues_store_error_t  ngx_queues_store_errors[] = {
     { ngx_string("NOQUEUE"), NGX_QUEUES_STORE_NO_QUEUE },

@@ -5,6 +5,9 @@
  *
  * A batch is sent at the end of the event loop iteration.  While an earlier
  * batch is outstanding, it collects more calls until that reply arrives.
+ *
+ * A batch collects for at most 2 ms.  Requests for one queue share its reads
+ * and writes, but Pub/Sub requests share only the call.
  */
 
 #include "ngx_queues_store_coalesce.h"

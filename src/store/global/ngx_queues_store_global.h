@@ -3,6 +3,16 @@
  * The keys that all projects share.  In a cluster, the project list and the
  * push membership each have a standby in the other's slot, so that one shard's
  * outage does not affect every project.  The numbers select those slots.
+ *
+ * Three slots hold global keys.  Each has a fallback, provided that slots 297
+ * and 9570 are not both unavailable:
+ *
+ *     9570  ngxq:known.  Readers use its copy in slot 297.
+ *     1602  ngxq:projects.  Worker 0 of each node maintains every known
+ *           project: see ngx_queues_store_registry.c.
+ *     297   The members of push.  Workers join a standby list in slot 9570.
+ *           Disagreement only unbalances push, because ownership is stored in
+ *           the project.
  */
 
 #ifndef _NGX_QUEUES_STORE_GLOBAL_H_INCLUDED_

@@ -7,7 +7,7 @@
  * errors) are the content of JSON strings, escaped canonically: they hold no
  * byte below 0x20 and are written into answers as they are.  Payloads are raw
  * JSON text, followed by the message's headers if it has any.
- * docs/internals/logs.md has the functions.
+ * redis/functions.lua lists the functions.
  */
 
 #ifndef _NGX_QUEUES_STORE_LOG_H_INCLUDED_

@@ -3,6 +3,15 @@
  * Due work: messages whose visibility ended for the last time go to their
  * dead-letter queue, expired ones are removed.  A function does it; here is
  * when it is called, for which project, and by which worker.
+ *
+ * A call processes about 100 messages per due queue, and returns the next due
+ * time.  The caller holds the lease until 2 s after that time.  If the clock
+ * went back, the first 1,000 entries of the schedule or the registry become
+ * due.
+ *
+ * A worker keeps deadlines for up to 100,000 projects.  Only a successful
+ * request adds one, so guessed names cannot fill the table.  A busy project
+ * costs one call per second and worker, and at most 8 calls run concurrently.
  */
 
 #include "ngx_queues_store_maintain.h"

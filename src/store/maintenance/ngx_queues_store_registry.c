@@ -7,6 +7,14 @@
  * While the shard of the registry or of the push membership is unavailable, a
  * pass maintains all known projects instead.  That finds their due work and
  * their push subscriptions.
+ *
+ * Worker 0 of each node runs that pass, for up to 500 projects per second, with
+ * 5 s between passes.  Otherwise it polls the registry every 5 s, so abandoned
+ * work runs at most 8 s late.
+ *
+ * The registry, ngxq:projects, has the root and the due time of each project
+ * with pending work.  The field "at" of the hash ngxq:{ngxq:projects}:t is the
+ * time of its last update.  Workers refill a lost registry.
  */
 
 #include "ngx_queues_store_maintain.h"

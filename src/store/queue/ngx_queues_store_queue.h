@@ -3,6 +3,17 @@
  * The operations of the queue engine; see docs/internals/queues.md.  They
  * return NGX_OK, or NGX_ERROR when out of memory: then done is not called.  The
  * arguments are copied.  root is "ngxq:{org/project}", and ref names a queue.
+ *
+ * Every API describes its send in an ngx_queues_store_sending_t, and the store
+ * chooses among four functions.  send and send_with are fast paths, whose
+ * requests can be merged.  send_standard and send_fifo run the sequence of
+ * redis/queue/send.lua: deduplicate and validate, ask for packing, admit,
+ * store, copy.
+ *
+ * The two kinds of queue store a group differently, so a send states its kind.
+ * If its messages fit both, the API asks ngx_queues_store_is_fifo(), where each
+ * worker remembers its wrong guesses.  After a worker's first send to a queue,
+ * only packing takes a second call (t/queues/send_calls.t).
  */
 
 #ifndef _NGX_QUEUES_STORE_QUEUE_H_INCLUDED_

@@ -1,7 +1,7 @@
 package NgxQueues::LogRecords;
 
 # The records of logs that are bytes in Redis: numbers of 6 bytes, the high ones
-# first (docs/internals/logs.md).
+# first (redis/log/log.lua).
 #
 #     my %n = numbers($text);      field n of a hot hash; undef: all are 0
 #     my @lane = lane($text);      next head seg last act created since name
