@@ -1,12 +1,15 @@
 #!/usr/bin/perl
 
 # Links of README.md and docs: what is linked within is there, and has the
-# heading that is named.
+# heading that is named. The same for the pages and sections that comments, error
+# messages, log lines, alerts and the man page name.
 
 use strict;
 use warnings;
 
 use File::Basename 'dirname';
+use File::Find ();
+use List::Util 'first';
 use Test::More;
 
 use NgxQueues::Docs 'pages';
@@ -18,6 +21,8 @@ chdir $NgxQueues::Process::top or die $!;
 
 sub text { slurp($_[0]) =~ s/^\s*```.*?^\s*```\s*$//msgr }
 
+sub anchor { return lc $_[0] =~ s/[^\w\- ]//gr =~ tr/ /-/r }
+
 # headings as they are named in links
 
 sub anchors {
@@ -27,8 +32,7 @@ sub anchors {
 
     for my $heading (text($page) =~ /^#+ (.*)/mg) {
         $heading =~ s/\[([^\]]*)\]\([^)]*\)/$1/g;
-        $heading = lc $heading =~ s/[^\w\- ]//gr =~ tr/ /-/r;
-        $anchors{$heading} = 1;
+        $anchors{ anchor($heading) } = 1;
     }
 
     return \%anchors;
@@ -36,7 +40,7 @@ sub anchors {
 
 my ($n, @wrong) = 0;
 
-for my $page (pages()) {
+for my $page (pages(), 't/README.md', 't/bench/README.md') {
     for my $link (text($page) =~ /\]\(([^)\s]+)\)/g) {
         next if $link =~ /^\w+:/;
 
@@ -51,5 +55,66 @@ for my $page (pages()) {
 
 cmp_ok($n, '>', 100, 'the links are found');
 is(join("\n", @wrong), '', 'all lead somewhere');
+
+# Returns [path, anchor] for docs/PATH and NAME.md, in these forms:
+#
+#     PATH    PATH#anchor    "Heading" in PATH    "Heading" of PATH    PATH, "Heading"
+
+sub references {
+    my ($text) = @_;
+
+    $text =~ s/"\s*\n\s*"//g;                       # joins C strings
+    $text =~ s/'\s*\.\.\s*'//g;                     # and Lua strings
+    $text =~ s{\s*\n\s*(?:--|\*|\#|//)?\s*}{ }g;    # and the lines of comments
+    $text =~ s/\\-/-/g;                             # roff's hyphen
+    $text =~ s{\w+://\S+}{}g;
+
+    my $name = qr{(?<![\w./-])(?:docs/[\w./-]*\w|\w[\w./-]*\.md\b)};
+    my $heading = qr/"([A-Z][\w ,'-]*)"/;
+    my @found;
+
+    while ($text =~ /(?:$heading (?:in|of) )?($name)(?:#([\w-]+)|, $heading)?/g) {
+        my ($path, $anchor, $title) = ($2, $3, $1 // $4);
+
+        push @found, [$path, defined $title ? anchor($title) : $anchor];
+    }
+
+    return @found;
+}
+
+# A path counts from the top, from the file's folder, or from docs.
+
+sub stale {
+    my ($file, @references) = @_;
+
+    return map { "$file: " . join '#', grep { defined } @$_ } grep {
+        my ($path, $anchor) = @$_;
+        my $to = first { -e } dirname($file) . "/$path", $path, "docs/$path";
+
+        !$to || defined $anchor && !anchors($to)->{$anchor};
+    } @references;
+}
+
+is_deeply([ stale('src/example.c', references(<<'END')) ],
+/* docs/limits.md, limits.md, docs/gone.md and t/docs/other.t.  See "Tests" in
+ * docs/development.md, and "No such section" in
+ * docs/development.md. */
+log("see docs/development.md#tests, or docs/"
+    "development.md#gone.");
+END
+          [ map { "src/example.c: docs/$_" }
+                'gone.md', 'development.md#no-such-section', 'development.md#gone' ],
+          'a stale path, section or anchor is noticed');
+
+my @sources = qw{ngx_queues_module.c docs/api/openapi.yaml docs/queuectl.1};
+
+File::Find::find({ no_chdir => 1, wanted => sub { push @sources, $_ if -f } },
+                 qw{src redis docs/examples});
+
+my %named = map { $_ => [ references(slurp($_)) ] } @sources;
+
+cmp_ok(scalar(map { @$_ } values %named), '>', 40, 'the source names pages');
+is(join("\n", map { stale($_, @{ $named{$_} }) } sort keys %named), '',
+   'they exist, with the sections that it names');
 
 done_testing;
