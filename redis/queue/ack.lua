@@ -157,15 +157,15 @@ local function ack_together(root, requests, first, known_queue, known_fields)
                                        known_fields)
     local has_several, is_outdated = find(request[4], ' ', 1, true), false
 
-    if first == 1 and queue and not (queue.fifo or cutoff) then
+    if first == 1 and queue and not queue.fifo then
         if has_several then
-            if ack_batches(queue, fields, requests) then
+            if not cutoff and ack_batches(queue, fields, requests) then
                 return #requests, false
             end
 
         elseif not requests[2] and fields[4] == '0' and request[4] ~= '' then
             request.reply, is_outdated = AckStandard.ack_single(
-                queue, request[3], request[4])
+                queue, request[3], request[4], cutoff)
 
             return 1, is_outdated
         end

@@ -326,13 +326,13 @@ function AckStandard.ack(queue, state, receipts, cutoff, results)
 end
 
 
--- AckStandard.ack() for one message that has not expired, of a queue without
--- batches.  Returns its result, and whether it woke waiting receivers.
-function AckStandard.ack_single(queue, token, id)
+-- AckStandard.ack() for one message of a queue without batches.  Returns its
+-- result, and whether it woke waiting receivers.
+function AckStandard.ack_single(queue, token, id, cutoff)
     local deliveries, deadlines = queue[Key.deliveries], queue[Key.deadlines]
     local record = call('HGET', deliveries, id)
 
-    if not TokenField.record_has_token(record, token) then
+    if not TokenField.record_has_token(record, token) or is_expired(queue, id, cutoff) then
         return '0', false
     end
 
