@@ -31,7 +31,8 @@ end
 -- Without maxmemory or without INFO, all three are infinite.
 -- by_copy: COPY writes them, so they do not pass through any buffer.
 function Memory.free_memory(share, by_copy)
-    local info = try('INFO', 'memory', 'persistence', 'replication')
+    local info = by_copy and try('INFO', 'memory')
+                 or try('INFO', 'memory', 'persistence', 'replication')
     local limit = type(info) == 'string' and field(info, 'maxmemory')
     local used = limit and field(info, 'used_memory')
 
@@ -41,9 +42,9 @@ function Memory.free_memory(share, by_copy)
 
     -- The AOF and replication each buffer a copy.  For either, Redis also
     -- keeps the arguments of every write until the function returns.
-    local buffers = (field(info, 'aof_enabled') or 1)
-                    + (field(info, 'repl_backlog_active') or 1)
-    local copies = (by_copy or buffers == 0) and 1 or 2 + buffers
+    local buffers = by_copy and 0 or (field(info, 'aof_enabled') or 1)
+                                     + (field(info, 'repl_backlog_active') or 1)
+    local copies = buffers == 0 and 1 or 2 + buffers
 
     -- Redis leaves out the buffers of the AOF and of replicas that lag.
     local stored = used - (field(info, 'mem_not_counted_for_evict') or 0)
