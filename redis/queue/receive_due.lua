@@ -24,16 +24,24 @@ local STEP = 50             -- expired messages or dead letters per receive
 local GONE_COST = 4096      -- bytes of work
 
 
+-- Returns the first deadline outside batches, and whether parked retries precede it.
+local function first_deadline(queue, is_fair)
+    local deadline = Lib.first_score(queue[Key.deadlines])
+
+    if is_fair and deadline and Groups.is_parked(deadline) then
+        return Lib.first_score(queue[Key.deadlines], Groups.UNPARKED), true
+    end
+
+    return deadline
+end
+
+
 -- In a fair queue, messages that wait in groups do not count, nor do parked retries.
 function ReceiveDue.read_due_times(queue, is_fair)
-    local due = { single = Lib.first_score(queue[Key.deadlines]),
+    local single, has_parked = first_deadline(queue, is_fair)
+    local due = { single = single, has_parked = has_parked,
                   delay = Lib.first_score(queue[Key.delays], is_fair and '(0'),
                   batch = Lib.first_score(queue[Key.batch_deadlines]) }
-
-    if is_fair and due.single and Groups.is_parked(due.single) then
-        due.has_parked = true
-        due.single = Lib.first_score(queue[Key.deadlines], Groups.UNPARKED)
-    end
 
     due.first = Lib.earlier(Lib.earlier(due.single, due.delay), due.batch)
 
@@ -180,13 +188,23 @@ function ReceiveDue.select_message(queue, receive, id, delivery)
 end
 
 
+-- Returns the ids of the next count due messages, and sets receive.has_more_due.
+local function read_page(queue, receive, source, count)
+    local ids = call('ZRANGEBYSCORE', queue[source], '-inf', receive.now_text,
+                     'LIMIT', receive[source] or '0', Lib.text(count + 1))
+
+    receive.has_more_due = ids[count + 1] ~= nil
+    ids[count + 1] = nil
+
+    return ids
+end
+
+
 -- Selects from the next count due messages of Key.deadlines or Key.delays, and adds
 -- their ids to selected.  Returns whether there may be more.
 local function select_page(queue, receive, source, count, selected)
     local ids = receive.only and (receive.only[source] or {})
-                or call('ZRANGEBYSCORE', queue[source], '-inf',
-                        receive.now_text, 'LIMIT', receive[source] or '0',
-                        Lib.text(count))
+                or read_page(queue, receive, source, count)
     local deliveries = source == Key.deadlines and ids[1]
                        and call('HMGET', queue[Key.deliveries], unpack(ids))
 
@@ -206,7 +224,7 @@ local function select_page(queue, receive, source, count, selected)
         end
     end
 
-    return #ids == count and not receive.only
+    return receive.has_more_due
 end
 
 
@@ -382,21 +400,22 @@ local function next_due_time(queue, state, receive, due)
         return Groups.WAITING
     end
 
-    -- More may be due, so the next receive would come this way again anyway.
-    if receive.deliveries[1] and receive.wanted == 0 and not receive.entries
-        and not receive.group_limit
-    then
+    -- The next receive will come this way again anyway.
+    if receive.has_more_due and receive.wanted == 0 and not receive.entries then
         return min(state.next_due, due.first, receive.now)
     end
 
-    if receive.deliveries[1] or receive.gone[1] or receive.dead_letters[1]
-        or receive.group_limit and (due.delay or receive.has_parked)
+    if receive.gone[1] or receive.dead_letters[1]
+        or due.delay and due.delay <= receive.now
     then
         due.first = ReceiveDue.read_due_times(queue, receive.group_limit).first
 
-    elseif receive.entries then
-        due.first = Lib.earlier(due.first, receive.new_deadline)
+    elseif receive.deliveries[1] or receive.has_parked then     -- no delay has changed
+        due.first = Lib.earlier(Lib.earlier(due.delay, due.batch),
+                                (first_deadline(queue, receive.group_limit)))
     end
+
+    due.first = Lib.earlier(due.first, receive.new_deadline)
 
     return are_waiting and Groups.WAITING or Lib.earlier(state.next_due, due.first)
 end
