@@ -365,15 +365,34 @@ local function serve_claims(queue, state, claims, entries, now)
 end
 
 
+-- If count more messages fit under the in-flight limit, returns the state field nf,
+-- which is single unless it had to be recounted: acks do not lower it.
+local function fit_limit(queue, batched, single, count, now)
+    if batched + single + count <= Limits.CAP then
+        return single
+    end
+
+    single = call('ZCARD', queue[Key.deadlines])
+
+    local free = Limits.CAP - batched - single
+
+    return (free >= count or Waits.add_exempt(queue, free, single, now) >= count)
+           and single
+end
+
+
 -- Serves claims in order while there are new messages, and returns their
 -- replies.  Returns false if there are none, and nil if something is due or
 -- the in-flight limit is near.
 function ReceiveNew.receive_new(queue, state, claims, now)
-    if now >= state.next_due
-        or state.batched + state.single + claims.total > Limits.CAP
-    then
+    local single = now < state.next_due
+                   and fit_limit(queue, state.batched, state.single, claims.total, now)
+
+    if not single then
         return nil
     end
+
+    state.single = single
 
     local entries = read_new(queue, state.cursor, claims)
 
@@ -423,9 +442,11 @@ end
 -- over many queues, needs none of the lists.
 function ReceiveNew.receive_alone(queue, fields, count, token, visibility, wait,
                                   now, delays)
-    local next_due, single = fields[3] + 0, fields[5] + 0
+    local next_due = fields[3] + 0
+    local single = now < next_due
+                   and fit_limit(queue, fields[4], fields[5] + 0, count, now)
 
-    if now >= next_due or fields[4] + single + count > Limits.CAP then
+    if not single then
         return nil
     end
 
@@ -437,11 +458,13 @@ function ReceiveNew.receive_alone(queue, fields, count, token, visibility, wait,
     end
 
     if entries[2] then
+        local state = State.parse(fields)
         local claims = { visibility = visibility, delays = delays,
                          { max = count, token = token, wait = wait } }
 
-        return serve_claims(queue, State.parse(fields), claims, entries,
-                            now)[1]
+        state.single = single
+
+        return serve_claims(queue, state, claims, entries, now)[1]
     end
 
     local id, message, now_text = entries[1][1], entries[1][2], text_of_now(now)
