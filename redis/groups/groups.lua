@@ -216,7 +216,9 @@ function Groups.free_slots(queue, ids)
         return false
     end
 
-    local members, turn = {}, nil
+    -- While anything waits in a group, the next due time is not in the future.
+    local members, state = {}, call('HMGET', queue.hot, 't', 'tn')
+    local may_wait = (tonumber(state[1]) or 0) <= Context.now()
 
     for _, group in ipairs(groups) do
         local left = try('HINCRBY', slots, group, Lib.text(-freed[group]))
@@ -225,15 +227,14 @@ function Groups.free_slots(queue, ids)
             fields[#fields + 1] = group
         end
 
-        if has_more(queue, group) then
-            turn = turn or call('HGET', queue.hot, 'tn') or '0'
-            append_pair(members, turn, group)
+        if may_wait and has_more(queue, group) then
+            append_pair(members, state[2] or '0', group)
         end
     end
 
     call('HDEL', slots, unpack(fields))
 
-    if not turn then
+    if not members[1] then
         return false
     end
 
