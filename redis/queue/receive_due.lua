@@ -442,11 +442,10 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
         now = now, now_text = now_text, deadline = now + visibility * 1000,
         token = claim.token, wanted = claim.max, bytes = 0,
         reply = reply, words = { now_text }, new_only = claim.new_only,
+        only = claim.only, no_new = claim.no_new, delays = claim.delays,
         deliveries = {}, deadlines = {}, gone = {}, dead_letters = {},
         dead_letter_queue = queue.mrc > 0 and Dead.dead_letter_queue(queue)
     }
-
-    receive.only, receive.no_new, receive.delays = claim.only, claim.no_new, claim.delays
 
     if state.options then
         receive.group_limit = Settings.options(state.options).group_limit
@@ -464,10 +463,7 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
     reply[Reply.WORDS] = concat(receive.words, ' ')
 
     local next_due = next_due_time(queue, state, receive, due)
-
-    if receive.turn then
-        call('HSET', queue.hot, 'tn', Lib.text(receive.turn))
-    end
+    local turn_field = receive.turn and { 'tn', Lib.text(receive.turn) } or {}
 
     if receive.words[2] then
         if queue.mrc > 0 or receive.delays then
@@ -475,10 +471,13 @@ function ReceiveDue.receive_due(queue, state, claim, visibility, now)
         end
 
         call('HSET', queue.hot, 't', Lib.text(next_due), 'cur', state.cursor,
-             'nb', Lib.text(state.batched), 'nf', Lib.text(state.single))
+             'nb', Lib.text(state.batched), 'nf', Lib.text(state.single),
+             unpack(turn_field))
 
         return reply
     end
+
+    Lib.call_with('HSET', queue.hot, turn_field)
 
     if (now >= stored_due or state.batched > 0)
         and repair(queue, receive, due)
