@@ -379,6 +379,7 @@ for (['standard', 200_000], ['fifo', 21_000]) {
 
         my $few = commands($cycle);
 
+        $r->timeout(600);               # one call adds them all
         $r->call('EVAL', <<'END', 0, "$root:%s:$queue", $kind, $total, now_ms(), $due);
 local pattern, kind, total, now, due = unpack(ARGV)
 local function key(letter) return pattern:format(letter) .. ':1' end
