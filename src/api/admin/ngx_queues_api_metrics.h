@@ -87,7 +87,7 @@ typedef ngx_queues_api_label_t  ngx_queues_api_names_t[2];
 #pragma GCC visibility push(hidden)
 
 
-/* one place for what they are called and mean: docs/operations.md has them */
+/* one place for what they are called and mean: docs/monitoring.md has them */
 extern const ngx_queues_api_family_t
     ngx_queues_api_families[NGX_QUEUES_API_NFAMILIES];
 
