@@ -241,8 +241,8 @@ return {
     { name = 'push_offer', module = 'push.restricted', flags = ALLOW_OOM,
       args = 'id worker:nonempty mark:nonempty reason' },
     { name = 'push_join', module = 'push.push', flags = ALLOW_OOM,
-      args = 'worker:nonempty since:uint limit:uint ...',
-      reply = [[since:uint more:flag next_expiry:int #workers{ worker }
+      args = 'worker:nonempty since:uint limit:uint impaired:flag? ...',
+      reply = [[since:uint more:flag next_expiry:int impaired:flag #workers{ worker }
                 projects{ root active:uint }]] },
     { name = 'push_leave', module = 'push.push', flags = ALLOW_OOM,
       args = 'worker ...' },
@@ -492,10 +492,17 @@ return {
 
     { name = 'maintain', module = 'maintenance.maintain', flags = ALLOW_OOM,
       args = 'holder steps:uint history:flag? used:flag? ...',
-      reply = 'leased:flag next:int active:int directories{ id }' },
+      reply = [[leased:flag next:int active:int
+                directories{ id bytes:uint is_held:flag has_removals:flag }]] },
     { name = 'folders_remove', module = 'maintenance.cleanup', flags = ALLOW_OOM,
-      args = 'directory keep:uint>=0 removed{ folder }0-100',
-      reply = 'folders{ folder }' },
+      args = 'directory keep:uint>=0 removed{ folder survivors bytes:uint>=0 }0-100',
+      reply = 'folders{ folder survivors }' },
+    { name = 'nodes_compare', module = 'maintenance.nodes', flags = ALLOW_OOM,
+      global = true,
+      args = [[directory:tag token:tag written:uint keep:uint adopt:flag
+               files{ token stamp:uint }0-1000]],
+      reply = [[stamp:uint unseen:uint foreign:uint dropped:uint is_unshared:flag
+                may_remove:flag retired{ token }]] },
     { name = 'project_note', module = 'maintenance.maintain', flags = ALLOW_OOM,
       global = true, args = 'projects{ root delay }1-200' },
     { name = 'project_due', module = 'maintenance.maintain', flags = NO_WRITES,

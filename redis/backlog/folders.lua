@@ -4,6 +4,9 @@
 --
 -- FOLDER   "bytes time" and " Q,first,last" for each holder; time is its last use
 --          by a send.  Or "bytes time released".
+-- o:FOLDER The queue whose sends may write to it.  Older nodes do not store it.
+-- k:FOLDER "time ,NAME,NAME...": it is closed, and only these files are needed
+-- s:FOLDER See backlog/survivors.lua
 -- q:Q      The bytes of the folders that the queue holds
 -- id       The directory's id
 -- folders  The number of folders
@@ -16,6 +19,7 @@ local Folders = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Packed = require('lib.report'), require('backlog.packed')
 local Version, Records = require('backlog.version'), require('queue.records')
+local Keys = require('queue.keys')
 local call, try, match = redis.call, redis.pcall, string.match
 local abs, max, min = math.abs, math.max, math.min
 
@@ -30,6 +34,7 @@ local names_made = 0
 function Folders.records(root)  return root .. ':bh' end
 function Folders.checks(root)   return root .. ':bt' end
 function Folders.released(root) return root .. ':br' end
+function Folders.closed(root)   return root .. ':bk' end
 
 
 -- Returns the folder that a field of root:bh describes, or nothing if the field
@@ -61,7 +66,7 @@ function Folders.read(root, name)
 end
 
 
-function Folders.write(root, folder)
+function Folders.format(folder)
     local text = Lib.text(folder.bytes) .. ' ' .. Lib.text(folder.time)
 
     for _, holder in ipairs(folder.holders) do
@@ -69,8 +74,12 @@ function Folders.write(root, folder)
                .. Lib.text(holder.last)
     end
 
-    call('HSET', Folders.records(root), folder.name,
-         folder.is_released and text .. RELEASED or text)
+    return folder.is_released and text .. RELEASED or text
+end
+
+
+function Folders.write(root, folder)
+    call('HSET', Folders.records(root), folder.name, Folders.format(folder))
 end
 
 
@@ -120,6 +129,47 @@ local function write_current(queue, name, files, opened)
 end
 
 
+-- Returns the files that a closed folder still needs, each after a comma.  Returns
+-- nothing if the folder is not closed, or an older node has used it since.
+function Folders.survivors(root, folder)
+    local time, names = match(call('HGET', Folders.records(root), 'k:' .. folder.name)
+                              or '', '^(%d+) (,.*)$')
+
+    return time and folder.time < tonumber(time) and names or nil
+end
+
+
+-- Closes a folder to sends, and has a node delete all files but these after keep=.
+-- Returns false if a queue may still write to it, and should not be stopped.
+function Folders.close(root, folder, names, now)
+    local key, text = Folders.records(root), ',' .. table.concat(names, ',')
+    local owner_id = call('HGET', key, 'o:' .. folder.name)
+
+    if owner_id then
+        local hot = Keys.hot(root, owner_id)
+        local current, files = read_current({ hot = hot })
+
+        if current == folder.name then
+            if #names > files / 2 then
+                return false
+            end
+
+            call('HDEL', hot, 'bf')
+        end
+
+    elseif now - folder.time < MAX_AGE then
+        return false
+    end
+
+    if text ~= Folders.survivors(root, folder) then
+        call('HSET', key, 'k:' .. folder.name, Lib.text(now) .. ' ' .. text)
+        call('ZADD', Folders.closed(root), Lib.text(now), folder.name)
+    end
+
+    return true
+end
+
+
 -- Lets a drained project move to another directory: forgets its released folders
 -- if no node removes them any more.  Returns whether it did.
 local function leave_directory(queue, directory_id)
@@ -133,10 +183,10 @@ local function leave_directory(queue, directory_id)
         return false
     end
 
-    call('UNLINK', Folders.records(root), Folders.released(root))
+    call('UNLINK', Folders.records(root), Folders.released(root), Folders.closed(root))
     Report.notice(queue, 'moved its project to another backlog directory',
                   state.folders .. ' unused folders remain in the directory '
-                  .. 'with id ' .. directory_id)
+                  .. 'with id ' .. directory_id .. ', and can be deleted')
 
     return true
 end
@@ -171,7 +221,7 @@ local function open(queue, directory_id, max_size)
         folder, files = { name = new_name(queue), bytes = 0, holders = {} }, 0
 
         Folders.schedule(root, folder.name)
-        call('HSET', key, 'id', directory_id)
+        call('HSET', key, 'id', directory_id, 'o:' .. folder.name, queue.q)
         call('HINCRBY', key, 'folders', '1')
         write_current(queue, folder.name, 0, now)
     end
@@ -201,11 +251,11 @@ end
 
 local function record(queue, directory_id, name, files, bytes)
     local root = queue.root
-    local project_id, text = unpack(call('HMGET', Folders.records(root), 'id',
-                                         name))
+    local project_id, text, is_closed = unpack(call('HMGET', Folders.records(root),
+                                                    'id', name, 'k:' .. name))
     local folder = project_id == directory_id and Folders.parse(name, text)
 
-    if not folder or folder.is_released then
+    if not folder or folder.is_released or is_closed then
         return false
     end
 
@@ -228,7 +278,7 @@ end
 
 
 -- Counts files that a worker has written.  Returns false, and counts nothing, if
--- the folder is unknown or released, or the id is not the project's.
+-- the folder is unknown, closed or released, or the id is not the project's.
 function Folders.record(queue, directory_id, name, files, bytes)
     return select(2, Report.attempt(record, queue, directory_id, name, files,
                                     bytes)) or false

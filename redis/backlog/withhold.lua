@@ -10,11 +10,17 @@ local match, max = string.match, math.max
 
 local LOST = 'body_lost'
 local HIDDEN = 30000                -- ms
+local MAX_HIDDEN = 3600000
+
+
+local function is_loss(message)
+    return match(message.reason, '^[%w_]*') == LOST
+end
 
 
 -- Without free memory, only the reason's first word is kept.
 local function add_lease(root, run, token, message, ms)
-    local reason = Reason.pack(message.reason)
+    local reason, is_lost = Reason.pack(message.reason), is_loss(message)
 
     if not Growth.take_room(root, #reason) then
         reason = match(reason, '^[%w_]*')
@@ -22,7 +28,8 @@ local function add_lease(root, run, token, message, ms)
 
     run[#run + 1] = { token = token, text = message.id, ids = { message.id },
                       n = 1, at = #run, ms = ms, is_fatal = run.is_fatal,
-                      has_failed = true, reason = reason }
+                      has_failed = is_lost, is_unattempted = not is_lost,
+                      max_ms = is_lost and max(ms, MAX_HIDDEN), reason = reason }
 end
 
 
@@ -30,8 +37,10 @@ end
 --
 --     empty         Releases it without counting the receive.
 --     body_lost...  Dead-letters it.  Without a dead-letter queue, hides it for the
---                   queue's visibility timeout, but at least 30 s.
---     another       Hides it for 30 s.
+--                   queue's visibility timeout, but at least 30 s.  That time grows
+--                   with each receive, so lost messages leave others their turns.
+--     another       Hides it for 30 s without counting the receive, because the
+--                   volume may be at fault.
 --
 -- The retry policy does not apply, because the application has not failed.  A
 -- FIFO group waits for a hidden message.  Only sqs_withhold and push_withhold
@@ -50,7 +59,7 @@ function Withhold.withhold(root, args)
     local hidden, released = { q = queue.q, gen = queue.gen }, {}
 
     for _, message in ipairs(args.messages) do
-        local is_lost = match(message.reason, '^[%w_]*') == LOST
+        local is_lost = is_loss(message)
 
         if message.reason == '' then
             released[#released + 1] = message.id

@@ -8,6 +8,7 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local Folders, Holders = require('backlog.folders'), require('backlog.holders')
 local Keys, Records = require('queue.keys'), require('queue.records')
 local Totals, Version = require('queue.totals'), require('backlog.version')
+local Survivors = require('backlog.survivors')
 local call, try = redis.call, redis.pcall
 local abs, max, min = math.abs, math.max, math.min
 
@@ -128,6 +129,7 @@ end
 
 
 local function release(root, folder, now)
+    call('ZREM', Folders.closed(root), folder.name)
     call('ZADD', Folders.released(root), Lib.text(now), folder.name)
     folder.time, folder.is_released = now, true
     Folders.write(root, folder)
@@ -150,7 +152,15 @@ local function check_folder(root, name, check, now)
     local results = drop_holders(root, folder, check)
 
     if results[Holders.LIVE] then
-        return now + INTERVAL
+        local again = not (results[Holders.DAMAGED] or results[Holders.UNDECIDED])
+                      and select(2, Report.attempt(Survivors.step, root, folder,
+                                                   results[Holders.ENDED], now))
+
+        if again then
+            mark_changed(root, now)
+        end
+
+        return again or now + INTERVAL
     end
 
     if not folder.holders[1] and abs(now - folder.time) >= WRITE_GRACE then
@@ -227,7 +237,7 @@ local function reindex_folders(root, now)
              'changed', Lib.text(now))
         call('HDEL', key, 'scan')
     else
-        call('UNLINK', key)
+        call('UNLINK', key, Folders.closed(root))
     end
 end
 
@@ -265,12 +275,14 @@ function Cleanup.step(root, now)
 end
 
 
--- The project's directory id if it has released folders, or else nothing.
-function Cleanup.directory_to_visit(root)
-    local id = call('EXISTS', Folders.released(root)) == 1
-               and try('HGET', Folders.records(root), 'id')
+-- Appends the state of the project's files to a reply of maintain, if it has any: the
+-- directory's id, their bytes, whether queues hold some, and whether to remove some.
+function Cleanup.add_directory(reply, root)
+    local id, bytes = unpack(try('HMGET', Folders.records(root), 'id', 'bytes'))
 
-    return type(id) == 'string' and id or nil
+    return not id and reply or Lib.extend(reply, {
+        id, max(0, tonumber(bytes) or 0), call('EXISTS', Folders.checks(root)),
+        min(1, call('EXISTS', Folders.released(root), Folders.closed(root))) })
 end
 
 
@@ -282,45 +294,90 @@ local function forget(root, name)
     end
 
     call('ZREM', Folders.released(root), name)
-    call('HDEL', key, name)
+    call('HDEL', key, name, 'o:' .. name, 'k:' .. name, 's:' .. name)
     call('HINCRBY', key, 'bytes', Lib.text(-folder.bytes))
 
     if call('HINCRBY', key, 'folders', '-1') <= 0 then
-        call('UNLINK', key, Folders.released(root))
+        call('UNLINK', key, Folders.released(root), Folders.closed(root))
     end
 end
 
 
--- folders_remove: forgets the folders that a node has removed, and returns more
--- that were released at least keep ms ago.
--- It does nothing unless directory is the project's directory id.  A folder is
--- returned again after 15 s, unless it is reported as removed.
--- Cost: O(log folders) for each of at most 20 folders.
-function Cleanup.folders_remove(root, args)
-    local key, now, names = Folders.released(root), Context.now(), {}
+-- Records the bytes that remain of a closed folder.  If it was closed again while the
+-- node worked, it has fewer survivors now, and is handed out again.
+local function shrink(root, name, survivors, bytes)
+    local folder = Folders.read(root, name)
+    local change = folder and min(0, bytes - folder.bytes)
 
-    if call('HGET', Folders.records(root), 'id') ~= args.directory then
-        return names
+    if not folder then
+        return
     end
 
-    call('HSET', Folders.records(root), 'seen', Lib.text(now))
-
-    for _, name in ipairs(args.removed) do
-        forget(root, name)
+    if survivors == Folders.survivors(root, folder) then
+        call('ZREM', Folders.closed(root), name)
     end
+
+    folder.bytes = folder.bytes + change
+    Folders.write(root, folder)
+    call('HINCRBY', Folders.records(root), 'bytes', Lib.text(change))
+
+    for _, holder in ipairs(folder.holders) do
+        Folders.charge(root, holder.q, change)
+    end
+end
+
+
+-- Appends the folders of an index whose keep has passed.  survivors_of(folder) returns
+-- the files that must stay, or nothing if the folder does not belong in the index.
+local function hand_out(reply, root, key, keep, survivors_of)
+    local now = Context.now()
 
     Clock.lower_scores(key, now + REMOVAL_RETRY + Clock.TOLERANCE, now)
 
-    for _, name in ipairs(first_due(key, now - args.keep, REMOVALS_PER_CALL)) do
+    for _, name in ipairs(first_due(key, now - keep, REMOVALS_PER_CALL - #reply / 2)) do
         local folder = Folders.read(root, name)
+        local survivors = folder and survivors_of(folder)
 
-        if folder and folder.is_released then
-            call('ZADD', key, Lib.text(now - args.keep + REMOVAL_RETRY), name)
-            names[#names + 1] = name
+        if survivors then
+            call('ZADD', key, Lib.text(now - keep + REMOVAL_RETRY), name)
+            Lib.append_pair(reply, name, survivors)
         else
             call('ZREM', key, name)
         end
     end
+end
 
-    return names
+
+-- folders_remove: records what a node has removed, and returns more folders that were
+-- released or closed at least keep ms ago.  survivors is empty for a whole folder, and
+-- otherwise has the files that stay, each after a comma.  bytes is their size.
+-- It does nothing unless directory is the project's directory id.  A folder is
+-- returned again after 15 s, unless it is reported as removed.
+-- Cost: O(log folders) for each of at most 20 folders.
+function Cleanup.folders_remove(root, args)
+    local reply = {}
+
+    if call('HGET', Folders.records(root), 'id') ~= args.directory then
+        return reply
+    end
+
+    call('HSET', Folders.records(root), 'seen', Lib.text(Context.now()))
+
+    for _, removed in ipairs(args.removed) do
+        if removed.survivors == '' then
+            forget(root, removed.folder)
+        else
+            shrink(root, removed.folder, removed.survivors, removed.bytes)
+        end
+    end
+
+    hand_out(reply, root, Folders.released(root), args.keep, function(folder)
+        return folder.is_released and ''
+    end)
+
+    hand_out(reply, root, Folders.closed(root), args.keep, function(folder)
+        return not folder.is_released and Folders.survivors(root, folder)
+    end)
+
+    return reply
 end

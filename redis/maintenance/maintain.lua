@@ -222,8 +222,9 @@ function Maintain.maintain(root, args)
     if owner and name ~= holder and first and tonumber(at) <= first + 500
         and cleanup_at ~= now
     then
-        return { 0, max(1, call('PTTL', lease)), active,
-                 cleanup_at and Cleanup.directory_to_visit(root) }
+        local reply = { 0, max(1, call('PTTL', lease)), active }
+
+        return cleanup_at and Cleanup.add_directory(reply, root) or reply
     end
 
     if is_measuring and Usage.step(root, now) then
@@ -258,7 +259,9 @@ function Maintain.maintain(root, args)
          holder .. '@' .. Lib.text(now) .. ' ' .. Lib.text(now + soon), 'PX',
          Lib.text(soon + GRACE))
 
-    return { 1, soon, active, cleanup_at and Cleanup.directory_to_visit(root) }
+    local reply = { 1, soon, active }
+
+    return cleanup_at and Cleanup.add_directory(reply, root) or reply
 end
 
 

@@ -101,7 +101,8 @@ end
 -- first.  next_expiry is the ms until another member's lease ends, or -1.
 -- projects are those whose number of active subscriptions has changed.  If
 -- changes were lost, all are listed again and since decreases.  New and expired
--- members are announced to the others.
+-- members are announced to the others.  impaired means that the worker cannot
+-- read its backlog directory and, in the reply, that some member cannot.
 -- Cost: O(members * log members + limit + log projects).
 function Push.push_join(key, args)
     local worker, since = args.worker, args.since
@@ -115,6 +116,11 @@ function Push.push_join(key, args)
 
     local ended = call('ZREMRANGEBYSCORE', members(key), '-inf', Lib.text(now))
     local new = Push.enroll_member(key, worker, now)
+
+    if args.impaired then
+        new = new + 1 - call('EXISTS', key .. ':impaired')
+        call('SET', key .. ':impaired', '1', 'PX', Lib.text(LEASE))
+    end
 
     if ended + new > 0 then
         Project.hint(key, 'm')
@@ -135,7 +141,8 @@ function Push.push_join(key, args)
     local roots = Lib.names({ unpack(list, 1, n) })
     local active = Lib.call_with('HMGET', numbers(key), roots)
     local out = { tonumber(list[n]) or since, #list > n and 1 or 0,
-                  next_end(members(key), worker, now), #names }
+                  next_end(members(key), worker, now),
+                  call('EXISTS', key .. ':impaired'), #names }
 
     table.sort(names)
     Lib.extend(out, names)

@@ -8,6 +8,7 @@
 --     reason           its packed reason, if there is memory for it
 --     is_fatal         the worker dead-letters the message
 --     is_unattempted   the delivery ends without using a receive
+--     max_ms           its ms grow fourfold with each receive, up to this
 --     on_final         if a last attempt has failed, or a wait starts now and would
 --                      end after the expiry, the message is dead-lettered now, and
 --                      on_final(id) is called
@@ -35,6 +36,10 @@ end
 -- move, which was received count times: of Pub/Sub later by the backoff, unless
 -- it goes to the dead letters.
 function Retry.delay_of(p, g, count)
+    if g.max_ms then
+        return min(g.ms * 4 ^ min(count - 1, 10), g.max_ms)
+    end
+
     if not g.backs_off or (g.dead and count >= p.mrc) then
         return g.ms
     end

@@ -47,7 +47,45 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         ngx_string("backlog_path"), NGX_QUEUES_LEVEL_ERROR,
         "new messages may stay in Redis, and messages in files may be delayed",
         "mount the same directory at \"queues_backlog_path\" on every node, "
-        "and check its disk, its free space and the worker user's access" },
+        "and check its disk, its free space and inodes, and the worker user's "
+        "access" },
+
+    [NGX_QUEUES_CHECK_BACKLOG_UNSHARED] = {
+        ngx_string("backlog_unshared"), NGX_QUEUES_LEVEL_ERROR,
+        "the nodes do not share the directory, or it is a copy; messages whose "
+        "files are not here wait, new ones stay in Redis, and no folder is "
+        "removed",
+        "copy all nodes' files into one directory and mount it on every node; "
+        "if it was restored and no other copy is left, run \"queuectl backlog "
+        "adopt\"" },
+
+    [NGX_QUEUES_CHECK_BACKLOG_FOREIGN] = {
+        ngx_string("backlog_foreign"), NGX_QUEUES_LEVEL_ERROR,
+        "another deployment uses the directory, or Redis was restored or "
+        "emptied; no folder is removed",
+        "give a drill or a staging system its own copy of the directory; once "
+        "only this deployment uses it, and Redis has the right data, run "
+        "\"queuectl backlog adopt\"" },
+
+    [NGX_QUEUES_CHECK_BACKLOG_LOSS] = {
+        ngx_string("backlog_loss"), NGX_QUEUES_LEVEL_ERROR,
+        "messages without their files are dead-lettered as \"body_lost\", or "
+        "wait if their queue has no dead-letter queue",
+        "restore the files and redrive or retry the messages, or delete them; "
+        "this finding expires 1 hour after the last loss, or when nginx "
+        "restarts" },
+
+    [NGX_QUEUES_CHECK_BACKLOG_FULL] = {
+        ngx_string("backlog_full"), NGX_QUEUES_LEVEL_WARN,
+        "its new messages stay in Redis",
+        "raise \"max_size=\" of \"queues_backlog\", or drain the project's "
+        "queues and dead-letter queues" },
+
+    [NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN] = {
+        ngx_string("backlog_forgotten"), NGX_QUEUES_LEVEL_WARN,
+        "they take up space and keep old message contents",
+        "make sure that Redis has the right data, and run \"queuectl backlog "
+        "check --remove\"" },
 
     [NGX_QUEUES_CHECK_DISK_ERROR] = {
         ngx_string("disk_error"), NGX_QUEUES_LEVEL_ERROR,

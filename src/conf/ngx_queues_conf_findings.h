@@ -20,9 +20,14 @@ typedef enum {
     NGX_QUEUES_CHECK_DATA_LOSS,
     NGX_QUEUES_CHECK_DECLARATION_FAILING,
     NGX_QUEUES_CHECK_BACKLOG_PATH,
+    NGX_QUEUES_CHECK_BACKLOG_UNSHARED,
+    NGX_QUEUES_CHECK_BACKLOG_FOREIGN,
+    NGX_QUEUES_CHECK_BACKLOG_LOSS,
     NGX_QUEUES_CHECK_DISK_ERROR,
     NGX_QUEUES_CHECK_SLOW_DISK,
 
+    NGX_QUEUES_CHECK_BACKLOG_FULL,
+    NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN,
     NGX_QUEUES_CHECK_NO_AOF,
     NGX_QUEUES_CHECK_NO_MAXMEMORY,
     NGX_QUEUES_CHECK_MEMORY_HIGH,
@@ -76,6 +81,14 @@ typedef struct {
 
 /* for sets of checks, which are uint64_t */
 #define ngx_queues_check_bit(check)  ((uint64_t) 1 << (check))
+
+#define NGX_QUEUES_CHECKS_OF_BACKLOG                                          \
+    (ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_PATH)                      \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_UNSHARED)                \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_FOREIGN)                 \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_LOSS)                    \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_FULL)                    \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN))
 
 #define ngx_queues_check_accepted(redis, check)                               \
     ((redis)->accepted & ngx_queues_check_bit(check))

@@ -188,7 +188,7 @@ typedef struct {
 } ngx_queues_stat_worker_t;
 
 
-/* the parts of the finding backlog_path, which begin and end separately */
+/* the causes of the backlog's findings, which begin and end separately */
 typedef enum {
     NGX_QUEUES_STAT_FAULT_ID = 0,
     NGX_QUEUES_STAT_FAULT_SPACE,
@@ -197,25 +197,49 @@ typedef enum {
     NGX_QUEUES_STAT_FAULT_WRITE,
     NGX_QUEUES_STAT_FAULT_READ,
     NGX_QUEUES_STAT_FAULT_REMOVE,
+    NGX_QUEUES_STAT_FAULT_TOKEN,
+    NGX_QUEUES_STAT_FAULT_LIST,
+    NGX_QUEUES_STAT_FAULT_UNSHARED,
+    NGX_QUEUES_STAT_FAULT_FOREIGN,
+    NGX_QUEUES_STAT_FAULT_LOSS,
+    NGX_QUEUES_STAT_FAULT_FULL,
+    NGX_QUEUES_STAT_FAULT_FORGOTTEN,
     NGX_QUEUES_STAT_NFAULTS
 } ngx_queues_stat_fault_e;
 
 
-#define NGX_QUEUES_STAT_FAULT_MAX   512
-#define NGX_QUEUES_STAT_FAULT_HOLD  60000    /* ms, unless it is repeated */
+#define NGX_QUEUES_STAT_FAULT_MAX  512
 
 #define ngx_queues_stat_fault_lasts(fault)                                    \
     ((fault)->evidence[0]                                                     \
      && (ngx_msec_int_t) (ngx_current_msec - (fault)->seen)                   \
-        < NGX_QUEUES_STAT_FAULT_HOLD)
+        < (ngx_msec_int_t) (fault)->hold)
 
 
 /* Needs no lock: the last byte stays 0, so a race can only mix two texts. */
 typedef struct {
     ngx_msec_t                    seen;
+    ngx_msec_t                    hold;             /* unless it is repeated */
+    ngx_uint_t                    check;            /* ngx_queues_check_e */
     uint32_t                      subject;          /* hash of what failed */
     u_char                        evidence[NGX_QUEUES_STAT_FAULT_MAX];
 } ngx_queues_stat_fault_t;
+
+
+/* the node's view of its backlog directory: see src/store/backlog */
+typedef struct {
+    ngx_atomic_t                  token;            /* 0: none */
+    u_char                        directory[8];     /* the id that it is for */
+    uint64_t                      issued;           /* the stamp to write next */
+    uint64_t                      written;          /* the last; 0: none */
+
+    ngx_uint_t                    is_unshared;
+    ngx_uint_t                    is_slow;          /* a write timed out */
+    ngx_uint_t                    has_failed;       /* many reads failed */
+
+    ngx_msec_t                    unreadable_at;
+    uint32_t                      unreadable_root;  /* a hash */
+} ngx_queues_stat_volume_t;
 
 
 /* what the checks of all workers share */
@@ -224,8 +248,10 @@ typedef struct {
     ngx_atomic_t                  diagnoses;        /* diagnostics requests */
 
     off_t                         backlog_free;     /* bytes */
+    off_t                         backlog_inodes;   /* free; -1: no limit */
     ngx_uint_t                    backlog_measured; /* backlog_free is known */
     ngx_queues_stat_fault_t       backlog_faults[NGX_QUEUES_STAT_NFAULTS];
+    ngx_queues_stat_volume_t      volume;
 } ngx_queues_stat_node_t;
 
 

@@ -89,6 +89,10 @@ const ngx_queues_api_family_t
         { ngx_string("queues_backlog_free_bytes"), ngx_string("gauge"),
           ngx_string("Free space in the file system of "
                      "queues_backlog_path.") },
+    [NGX_QUEUES_API_BACKLOG_INODES] =
+        { ngx_string("queues_backlog_free_inodes"), ngx_string("gauge"),
+          ngx_string("Free inodes in the file system of queues_backlog_path, "
+                     "if it limits them.") },
     [NGX_QUEUES_API_REDIS_UP] =
         { ngx_string("queues_redis_up"), ngx_string("gauge"),
           ngx_string("1 if Redis responded to this scrape.") },

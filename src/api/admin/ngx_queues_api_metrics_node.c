@@ -346,6 +346,11 @@ ngx_queues_api_node_backlog(ngx_queues_stat_counters_t *c,
     if (ngx_queues_stat_node->backlog_measured) {
         ngx_queues_api_sample(&s[NGX_QUEUES_API_BACKLOG_FREE], NULL, NULL, 0,
                               ngx_queues_stat_node->backlog_free);
+
+        if (ngx_queues_stat_node->backlog_inodes >= 0) {
+            ngx_queues_api_sample(&s[NGX_QUEUES_API_BACKLOG_INODES], NULL, NULL,
+                                  0, ngx_queues_stat_node->backlog_inodes);
+        }
     }
 }
 

@@ -9,8 +9,8 @@
 /* ms between looks without hints, and as much again at random */
 #define NGX_QUEUES_API_LOOK      400
 
-/* further receives of a request whose messages could not be read */
-#define NGX_QUEUES_API_REPEATS   3
+/* ms for which a request receives again if its messages could not be read */
+#define NGX_QUEUES_API_SKIPPING  1000
 
 
 static ngx_msec_t ngx_queues_api_wait_limit(ngx_queues_api_t *api);
@@ -143,7 +143,8 @@ ngx_queues_api_wait_first(ngx_queues_api_t *api,
         return;
     }
 
-    if (result->withheld && wait->repeats++ < NGX_QUEUES_API_REPEATS
+    if (result->withheld
+        && ngx_current_msec - wait->start < NGX_QUEUES_API_SKIPPING
         && !ngx_exiting && !ngx_terminate)
     {
         ngx_queues_api_started(api, wait->calls->try(api));

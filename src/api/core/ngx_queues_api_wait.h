@@ -84,7 +84,6 @@ struct ngx_queues_api_wait_s {
     ngx_msec_t                    start;
     ngx_msec_t                    limit;       /* until its token expires */
     ngx_uint_t                    taken;       /* and not yet written */
-    ngx_uint_t                    repeats;     /* after unreadable messages */
     ngx_queues_api_claims_t       claims;
 
     /* its line: of a queue, 0: of the project */

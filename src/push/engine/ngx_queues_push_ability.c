@@ -14,6 +14,13 @@
 #define NGX_QUEUES_PUSH_POSTPONE_MAX  600000
 #define NGX_QUEUES_PUSH_POSTPONE_GAP  10
 
+/* claims in a row, which take less than a second */
+#define NGX_QUEUES_PUSH_UNREADABLE_CLAIMS  3
+
+#define NGX_QUEUES_PUSH_UNREADABLE                                            \
+    "This node cannot read the queue's packed messages. Its error log and "   \
+    "\"queuectl doctor\" give the cause."
+
 /* stands for a signature's name or a key's id in a worker's name */
 #define NGX_QUEUES_PUSH_MARK_LEN  (sizeof(".abcdef") - 1)
 
@@ -264,12 +271,15 @@ ngx_queues_push_job_stall(ngx_queues_push_job_t *job)
 void
 ngx_queues_push_decline(ngx_queues_push_job_t *job)
 {
+    const char *reason = job->config->obstacle ? job->config->obstacle
+                                               : NGX_QUEUES_PUSH_UNREADABLE;
+
     ngx_queues_store_decline_t  decline = {
         .id = { NGX_QUEUES_PUSH_ID_LEN, job->id },
         .fencing_token = job->fence,
         .version = job->version,
-        .reason.len = ngx_strlen(job->config->obstacle),
-        .reason.data = (u_char *) job->config->obstacle
+        .reason.len = ngx_strlen(reason),
+        .reason.data = (u_char *) reason
     };
 
     (void) ngx_queues_store_push_decline(&job->project->root, &decline,
@@ -279,6 +289,43 @@ ngx_queues_push_decline(ngx_queues_push_job_t *job)
     /* the call may fail, or a failover may lose it */
 
     ngx_queues_push_timer(&job->timer, NGX_QUEUES_PUSH_BACKOFF_MAX);
+}
+
+
+static void
+ngx_queues_push_adopt(ngx_queues_push_project_t *p, const u_char *id)
+{
+    if (p->adopt_len < sizeof(p->adopt)) {
+        ngx_memcpy(p->adopt + p->adopt_len, id, NGX_QUEUES_PUSH_ID_LEN);
+
+        p->adopt_len += NGX_QUEUES_PUSH_ID_LEN;
+        p->again = 1;
+    }
+}
+
+
+void
+ngx_queues_push_job_unreadable(ngx_queues_push_job_t *job)
+{
+    ngx_queues_push_job_pause(job);
+
+    if (job->failures >= NGX_QUEUES_PUSH_UNREADABLE_CLAIMS && !job->broken) {
+        job->broken = 1;
+        job->unreadable = 1;
+
+        ngx_queues_push_decline(job);
+    }
+}
+
+
+/* Only a claim shows whether this node can read again. */
+
+void
+ngx_queues_push_job_readopt(ngx_queues_push_job_t *job)
+{
+    ngx_queues_push_decline(job);
+    ngx_queues_push_adopt(job->project, job->id);
+    ngx_queues_push_sync(job->project);
 }
 
 
@@ -362,7 +409,9 @@ ngx_queues_push_offered(ngx_queues_push_project_t *p,
 {
     ngx_queues_push_config_t  *config;
 
-    if (p->adopt_len == sizeof(p->adopt)) {
+    if (p->adopt_len == sizeof(p->adopt)
+        || ngx_queues_fault_is_unreadable(&p->root))
+    {
         return;
     }
 
@@ -372,11 +421,7 @@ ngx_queues_push_offered(ngx_queues_push_project_t *p,
     }
 
     if (config->ready) {
-        ngx_memcpy(p->adopt + p->adopt_len, offer->id.data,
-                   NGX_QUEUES_PUSH_ID_LEN);
-
-        p->adopt_len += NGX_QUEUES_PUSH_ID_LEN;
-        p->again = 1;
+        ngx_queues_push_adopt(p, offer->id.data);
     }
 
     ngx_queues_push_config_release(config);

@@ -8,6 +8,7 @@
 
 
 #include "ngx_queues_push_engine.h"
+#include "../../store/backlog/ngx_queues_store_faults.h"
 
 
 #pragma GCC visibility push(hidden)
@@ -41,6 +42,15 @@ void ngx_queues_push_job_stall(ngx_queues_push_job_t *job);
 
 /* Reports a job's obstacle, and sets its timer to repeat that. */
 void ngx_queues_push_decline(ngx_queues_push_job_t *job);
+
+/*
+ * This node could not read a claim's messages.  Backs off, and declines the
+ * subscription if that keeps happening.
+ */
+void ngx_queues_push_job_unreadable(ngx_queues_push_job_t *job);
+
+/* Adopts that subscription again, unless another node has done so. */
+void ngx_queues_push_job_readopt(ngx_queues_push_job_t *job);
 
 /* Adopts a stalled subscription in the next sync, if it has no obstacle. */
 void ngx_queues_push_offered(ngx_queues_push_project_t *p,

@@ -3,7 +3,7 @@
  * The claims of a job, and what comes of them.
  */
 
-#include "ngx_queues_push_engine.h"
+#include "ngx_queues_push_ability.h"
 
 
 /* all in ms */
@@ -309,6 +309,9 @@ ngx_queues_push_job_result(ngx_queues_push_job_t *job,
         break;
 
     case NGX_QUEUES_STORE_CLAIM_UNREADABLE:
+        ngx_queues_push_job_unreadable(job);
+        return;
+
     case NGX_QUEUES_STORE_CLAIM_NONE:
 
         /* a settle went well, and the claim with it did not */

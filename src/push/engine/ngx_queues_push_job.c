@@ -235,6 +235,7 @@ ngx_queues_push_job_configure(ngx_queues_push_job_t *job,
     ngx_queues_push_job_window(job, ngx_min(job->window,
                                             config->concurrency));
     job->broken = !config->ready;
+    job->unreadable = 0;
 
     if (config->obstacle) {
         ngx_queues_push_job_stall(job);
@@ -287,6 +288,9 @@ ngx_queues_push_job_timer_handler(ngx_event_t *ev)
         /* without claims, a lost notification would hide new settings */
 
         ngx_queues_push_job_probe(job);
+
+    } else if (job->unreadable) {
+        ngx_queues_push_job_readopt(job);
     }
 
     ngx_queues_push_job_wake(job);

@@ -283,7 +283,7 @@ ngx_queues_push_job_wake(ngx_queues_push_job_t *job)
         return;
     }
 
-    if (job->timer.timer_set && !job->paused) {
+    if (job->timer.timer_set && !job->paused && !job->unreadable) {
         ngx_del_timer(&job->timer);
     }
 

@@ -142,6 +142,7 @@ ngx_queues_push_member_handler(ngx_event_t *ev)
     args.worker = ngx_queues_push_engine.worker;
     args.since = m->since;
     args.limit = NGX_QUEUES_PUSH_PAGE;
+    args.impaired = ngx_queues_fault_impairs_reads();
 
     if (ngx_queues_store_push_join(m->key, &args, ngx_queues_push_member_done,
                                    m)
@@ -258,7 +259,7 @@ ngx_queues_push_member_set(ngx_queues_store_joined_t *reply)
     ngx_str_t *workers = reply->workers.elts;
 
     uint64_t                   *hashes;
-    ngx_uint_t                  i, joined;
+    ngx_uint_t                  i, joined, mixed;
     ngx_queues_push_members_t  *m;
 
     m = &ngx_queues_push_members;
@@ -279,7 +280,11 @@ ngx_queues_push_member_set(ngx_queues_store_joined_t *reply)
     ngx_qsort(hashes, reply->workers.nelts, sizeof(uint64_t),
               ngx_queues_push_member_order);
 
+    mixed = reply->impaired
+            || ngx_queues_push_abilities_differ(workers, reply->workers.nelts);
+
     if (m->hashes && m->n == reply->workers.nelts && m->joined == joined
+        && mixed == ngx_queues_push_engine.mixed
         && ngx_memcmp(m->hashes, hashes, m->n * sizeof(uint64_t)) == 0)
     {
         ngx_free(hashes);
@@ -292,8 +297,7 @@ ngx_queues_push_member_set(ngx_queues_store_joined_t *reply)
     m->n = reply->workers.nelts;
     m->joined = joined;
 
-    ngx_queues_push_engine.mixed =
-        ngx_queues_push_abilities_differ(workers, reply->workers.nelts);
+    ngx_queues_push_engine.mixed = mixed;
     ngx_queues_push_engine.others_sign =
         ngx_queues_push_others_may_sign(workers, reply->workers.nelts);
 

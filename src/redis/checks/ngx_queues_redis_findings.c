@@ -154,7 +154,7 @@ ngx_queues_redis_finding_of_declarations(ngx_queues_conf_main_t *qmcf,
 
 
 static u_char *
-ngx_queues_redis_finding_of_backlog(void)
+ngx_queues_redis_finding_of_backlog(ngx_queues_check_e check)
 {
     ngx_uint_t                i;
     ngx_queues_stat_fault_t  *fault;
@@ -162,7 +162,7 @@ ngx_queues_redis_finding_of_backlog(void)
     for (i = 0; i < NGX_QUEUES_STAT_NFAULTS; i++) {
         fault = &ngx_queues_stat_node->backlog_faults[i];
 
-        if (ngx_queues_stat_fault_lasts(fault)) {
+        if (fault->check == check && ngx_queues_stat_fault_lasts(fault)) {
             return fault->evidence;
         }
     }
@@ -195,9 +195,6 @@ ngx_queues_redis_finding_of_setup(ngx_queues_conf_main_t *qmcf,
     case NGX_QUEUES_CHECK_DECLARATION_FAILING:
         return ngx_queues_redis_finding_of_declarations(qmcf, buf);
 
-    case NGX_QUEUES_CHECK_BACKLOG_PATH:
-        return ngx_queues_redis_finding_of_backlog();
-
     case NGX_QUEUES_CHECK_NO_REPLICA_WAIT:
         failed = ngx_queues_conf_lacks_replica_wait(&qmcf->redis);
         break;
@@ -219,7 +216,7 @@ ngx_queues_redis_finding_of_setup(ngx_queues_conf_main_t *qmcf,
         break;
 
     default:
-        failed = 0;
+        return ngx_queues_redis_finding_of_backlog(check);
     }
 
     return failed ? (u_char *) "" : NULL;
@@ -348,7 +345,7 @@ ngx_queues_redis_risk(ngx_queues_conf_main_t *qmcf, ngx_queues_check_e check)
     if (check == NGX_QUEUES_CHECK_NO_REPLICA_WAIT
         || check == NGX_QUEUES_CHECK_DATA_LOSS
         || check == NGX_QUEUES_CHECK_DECLARATION_FAILING
-        || check == NGX_QUEUES_CHECK_BACKLOG_PATH)
+        || (ngx_queues_check_bit(check) & NGX_QUEUES_CHECKS_OF_BACKLOG))
     {
         return ngx_queues_redis_finding_of_setup(qmcf, check, buf) != NULL;
     }

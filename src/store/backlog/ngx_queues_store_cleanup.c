@@ -6,7 +6,9 @@
  */
 
 #include "ngx_queues_store_cleanup.h"
+#include "ngx_queues_store_faults.h"
 #include "ngx_queues_store_files.h"
+#include "ngx_queues_store_nodes.h"
 #include "../core/ngx_queues_store_call.h"
 #include "../maintenance/ngx_queues_store_maintain.h"
 #include "../maintenance/ngx_queues_store_metrics.h"
@@ -21,19 +23,25 @@
 
 
 typedef struct {
-    ngx_queue_t        queue;
-    ngx_str_t          root;
-    ngx_str_t          directory;
+    ngx_str_t                     folder;
+    ngx_str_t                     survivors;  /* empty: remove the whole folder */
+    uint64_t                      bytes;      /* of the survivors */
+} ngx_queues_cleanup_folder_t;
+
+
+typedef struct {
+    ngx_queue_t                   queue;
+    ngx_str_t                     root;
+    ngx_str_t                     directory;
 
     /* the batch; the folders that were removed are moved to its front */
-    ngx_str_t          folders[NGX_QUEUES_CLEANUP_BATCH];
-    ngx_uint_t         nfolders;
-    ngx_uint_t         next;
-    ngx_uint_t         removed;
+    ngx_pool_t                   *pool;
+    ngx_queues_cleanup_folder_t   folders[NGX_QUEUES_CLEANUP_BATCH];
+    ngx_uint_t                    nfolders;
+    ngx_uint_t                    next;
+    ngx_uint_t                    removed;
 
-    u_char             names[NGX_QUEUES_CLEANUP_BATCH]
-                            [NGX_QUEUES_BASE_FOLDER_MAX];
-    u_char             text[];
+    u_char                        text[];
 } ngx_queues_cleanup_visit_t;
 
 
@@ -54,23 +62,18 @@ typedef struct {
 typedef struct {
     ngx_str_t          directory;
     uint64_t           keep;       /* ms */
-    ngx_queues_list_t  removed;    /* ngx_str_t */
+    ngx_queues_list_t  removed;    /* ngx_queues_cleanup_folder_t */
 } ngx_queues_cleanup_args_t;
 
 
 typedef struct {
-    ngx_queues_list_t  folders;    /* ngx_str_t */
+    ngx_queues_list_t  folders;    /* the same, without bytes */
 } ngx_queues_cleanup_batch_t;
 
 
 static void ngx_queues_cleanup_start(void);
 static void ngx_queues_cleanup_remove_next(ngx_queues_cleanup_visit_t *visit);
 
-
-static const ngx_queues_column_t  ngx_queues_cleanup_folder_column[] = {
-    ngx_queues_column_value(folder, TEXT),
-    ngx_queues_null_column
-};
 
 static const ngx_queues_function_t  ngx_queues_cleanup_function = {
     .name = "folders_remove",
@@ -79,10 +82,16 @@ static const ngx_queues_function_t  ngx_queues_cleanup_function = {
         ngx_queues_column(ngx_queues_cleanup_args_t, directory, TEXT),
         ngx_queues_column(ngx_queues_cleanup_args_t, keep, UINT),
         ngx_queues_column_rows(ngx_queues_cleanup_args_t, removed, ROWS,
-                               ngx_queues_cleanup_folder_column)),
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_cleanup_folder_t, folder, TEXT),
+                ngx_queues_column(ngx_queues_cleanup_folder_t, survivors, TEXT),
+                ngx_queues_column(ngx_queues_cleanup_folder_t, bytes, UINT)))),
     .reply = ngx_queues_columns(
         ngx_queues_column_rows(ngx_queues_cleanup_batch_t, folders, ROWS,
-                               ngx_queues_cleanup_folder_column))
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_cleanup_folder_t, folder, TEXT),
+                ngx_queues_column(ngx_queues_cleanup_folder_t, survivors,
+                                  TEXT))))
 };
 
 
@@ -92,6 +101,10 @@ static ngx_queues_cleanup_t  ngx_queues_cleanup;
 static void
 ngx_queues_cleanup_end(ngx_queues_cleanup_visit_t *visit)
 {
+    if (visit->pool) {
+        ngx_destroy_pool(visit->pool);
+    }
+
     ngx_queue_remove(&visit->queue);
     ngx_free(visit);
 }
@@ -103,6 +116,7 @@ ngx_queues_cleanup_removed(void *data, ngx_queues_file_t *files, ngx_uint_t n)
     ngx_queues_cleanup_visit_t *visit = data;
 
     if (files->status == NGX_QUEUES_FILE_OK) {
+        visit->folders[visit->next].bytes = files->size;
         visit->folders[visit->removed++] = visit->folders[visit->next];
     }
 
@@ -120,7 +134,8 @@ ngx_queues_cleanup_remove_next(ngx_queues_cleanup_visit_t *visit)
         && ngx_queues_cleanup.active
         && !ngx_exiting
         && ngx_queues_files_remove_folder(&visit->root, &visit->directory,
-                                          &visit->folders[visit->next],
+                                          &visit->folders[visit->next].folder,
+                                          &visit->folders[visit->next].survivors,
                                           ngx_queues_cleanup_removed, visit)
            == NGX_OK)
     {
@@ -140,38 +155,76 @@ ngx_queues_cleanup_remove_next(ngx_queues_cleanup_visit_t *visit)
 
 
 static void
-ngx_queues_cleanup_got_batch(void *data, ngx_queues_store_result_t *result)
+ngx_queues_cleanup_compared(void *data,
+    const ngx_queues_nodes_verdict_t *verdict)
 {
     ngx_queues_cleanup_visit_t *visit = data;
 
-    ngx_str_t                   *name;
-    ngx_uint_t                   i, n;
-    ngx_queues_cleanup_batch_t  *batch;
-
-    n = 0;
-
-    if (result->code == NGX_QUEUES_STORE_OK) {
-        batch = result->reply;
-        name = batch->folders.elts;
-
-        for (i = 0; i < batch->folders.nelts; i++, name++) {
-
-            if (n < NGX_QUEUES_CLEANUP_BATCH
-                && name->len <= NGX_QUEUES_BASE_FOLDER_MAX)
-            {
-                ngx_memcpy(visit->names[n], name->data, name->len);
-                visit->folders[n] = (ngx_str_t) { name->len, visit->names[n] };
-                n++;
-            }
-        }
-
-    } else {
-        ngx_queues_store_background_done("remove backlog folders", result);
+    if (!verdict->may_remove) {
+        visit->nfolders = 0;
     }
 
-    visit->nfolders = n;
+    ngx_queues_cleanup_remove_next(visit);
+}
+
+
+static ngx_int_t
+ngx_queues_cleanup_keep_batch(ngx_queues_cleanup_visit_t *visit,
+    const ngx_queues_list_t *batch)
+{
+    ngx_queues_cleanup_folder_t *folders = batch->elts;
+
+    ngx_uint_t  i;
+
+    if (visit->pool) {
+        ngx_destroy_pool(visit->pool);
+    }
+
+    visit->pool = ngx_create_pool(1024, ngx_cycle->log);
+    if (visit->pool == NULL) {
+        return NGX_ERROR;
+    }
+
+    for (i = 0; i < ngx_min(batch->nelts, NGX_QUEUES_CLEANUP_BATCH); i++) {
+        if (ngx_queues_text_keep(visit->pool, &folders[i].folder) != NGX_OK
+            || ngx_queues_text_keep(visit->pool, &folders[i].survivors) != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        visit->folders[i] = folders[i];
+    }
+
+    visit->nfolders = i;
+
+    return NGX_OK;
+}
+
+
+/* Each batch needs its own proof, because Redis may have been replaced. */
+
+static void
+ngx_queues_cleanup_got_batch(void *data, ngx_queues_store_result_t *result)
+{
+    ngx_queues_cleanup_visit_t *visit = data;
+    ngx_queues_cleanup_batch_t *batch = result->reply;
+
     visit->next = 0;
     visit->removed = 0;
+
+    if (result->code != NGX_QUEUES_STORE_OK) {
+        ngx_queues_store_background_done("remove backlog folders", result);
+
+    } else if (batch->folders.nelts && ngx_queues_cleanup.active
+               && ngx_queues_cleanup_keep_batch(visit, &batch->folders) == NGX_OK
+               && ngx_queues_nodes_compare(NGX_QUEUES_NODES_COMPARE,
+                                           ngx_queues_cleanup_compared, visit)
+                  == NGX_OK)
+    {
+        return;
+    }
+
+    visit->nfolders = 0;
 
     ngx_queues_cleanup_remove_next(visit);
 }
@@ -210,8 +263,55 @@ ngx_queues_cleanup_start(void)
 }
 
 
+static void
+ngx_queues_cleanup_inspect(const ngx_str_t *root,
+    const ngx_queues_cleanup_directory_t *directory, const ngx_str_t *own)
+{
+    uint32_t                    subject;
+    ngx_str_t                   key, name;
+    ngx_queues_conf_backlog_t  *policy;
+
+    key = *root;
+
+    if (ngx_exiting || ngx_queues_store_root_name(&key, &name) != NGX_OK) {
+        return;
+    }
+
+    subject = ngx_crc32_short(name.data, name.len);
+    policy = ngx_queues_conf_backlog(root);
+
+    if (!directory->is_held || directory->bytes == 0
+        || (own && ngx_queues_text_equal(own, &directory->id)))
+    {
+        ngx_queues_fault_clear(NGX_QUEUES_STAT_FAULT_OTHER_ID, subject);
+
+    } else {
+        ngx_queues_fault_raise(NGX_QUEUES_STAT_FAULT_OTHER_ID, subject,
+                               "project \"%V\" has files in the backlog "
+                               "directory with the id %V, but %s", &name,
+                               &directory->id,
+                               ngx_queues_conf_backlog_path()
+                               ? "this node's directory has another id"
+                               : "this node has no \"queues_backlog_path\"");
+    }
+
+    if (policy && policy->disk
+        && directory->bytes >= (uint64_t) policy->max_size)
+    {
+        ngx_queues_fault_raise(NGX_QUEUES_STAT_FAULT_FULL, subject,
+                               "project \"%V\" has %uL bytes of files, and its "
+                               "max_size is %O", &name, directory->bytes,
+                               policy->max_size);
+
+    } else {
+        ngx_queues_fault_clear(NGX_QUEUES_STAT_FAULT_FULL, subject);
+    }
+}
+
+
 void
-ngx_queues_cleanup_visit(const ngx_str_t *root, const ngx_str_t *directory_id)
+ngx_queues_cleanup_visit(const ngx_str_t *root,
+    const ngx_queues_cleanup_directory_t *directory)
 {
     ngx_str_t                   *own;
     ngx_uint_t                   idle;
@@ -220,7 +320,15 @@ ngx_queues_cleanup_visit(const ngx_str_t *root, const ngx_str_t *directory_id)
 
     own = ngx_queues_cleanup.active ? ngx_queues_files_directory_id() : NULL;
 
-    if (own == NULL || !ngx_queues_text_equal(own, directory_id)) {
+    ngx_queues_cleanup_inspect(root, directory, own);
+
+    if (own == NULL || !ngx_queues_text_equal(own, &directory->id)) {
+        return;
+    }
+
+    ngx_queues_nodes_join();
+
+    if (!directory->has_removals) {
         return;
     }
 

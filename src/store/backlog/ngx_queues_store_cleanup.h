@@ -9,6 +9,15 @@
 #include <ngx_core.h>
 
 
+/* what Redis knows of a project's files */
+typedef struct {
+    ngx_str_t   id;             /* of their directory */
+    uint64_t    bytes;
+    ngx_uint_t  is_held;        /* messages may refer to some */
+    ngx_uint_t  has_removals;   /* some are no longer needed */
+} ngx_queues_cleanup_directory_t;
+
+
 #pragma GCC visibility push(hidden)
 
 
@@ -16,11 +25,11 @@ void ngx_queues_cleanup_init(ngx_cycle_t *cycle);
 void ngx_queues_cleanup_exit(void);
 
 /*
- * The project has released folders in the directory with this id.  If that is
- * this node's directory, removes those that are older than "keep".
+ * Reports a project whose files this node cannot reach, or that is at max_size.
+ * Removes the files that have not been needed for "keep".
  */
 void ngx_queues_cleanup_visit(const ngx_str_t *root,
-    const ngx_str_t *directory_id);
+    const ngx_queues_cleanup_directory_t *directory);
 
 
 #pragma GCC visibility pop

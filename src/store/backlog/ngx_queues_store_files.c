@@ -264,7 +264,7 @@ ngx_queues_files_read(const ngx_str_t *root, const ngx_queues_file_t *files,
 ngx_int_t
 ngx_queues_files_remove_folder(const ngx_str_t *root,
     const ngx_str_t *directory_id, const ngx_str_t *folder,
-    ngx_queues_files_done_pt done, void *data)
+    const ngx_str_t *survivors, ngx_queues_files_done_pt done, void *data)
 {
     ngx_queues_files_op_t    *op;
     ngx_queues_files_task_t  *task;
@@ -274,10 +274,13 @@ ngx_queues_files_remove_folder(const ngx_str_t *root,
         return NGX_ERROR;
     }
 
-    task = ngx_queues_files_op_add(op, NGX_QUEUES_FILES_REMOVE, 1, 0);
+    task = ngx_queues_files_op_add(op, NGX_QUEUES_FILES_REMOVE, 1,
+                                   survivors->len + 1);
     if (task == NULL) {
         return ngx_queues_files_start(op, NGX_ERROR);
     }
+
+    ngx_sprintf(ngx_queues_files_state(task), "%V%Z", survivors);
 
     ngx_queues_files_set_path(task, root, folder, NULL);
 
@@ -286,6 +289,50 @@ ngx_queues_files_remove_folder(const ngx_str_t *root,
 
     } else {
         task->outcome.cause = NGX_QUEUES_FILES_OTHER_ID;
+    }
+
+    return ngx_queues_files_start(op, NGX_OK);
+}
+
+
+ngx_int_t
+ngx_queues_files_submit(ngx_queues_files_kind_e kind, const char *path,
+    ngx_queues_files_work_pt work, const void *state, size_t size,
+    ngx_queues_files_done_pt done, void *data)
+{
+    ngx_str_t                *id;
+    ngx_queues_files_op_t    *op;
+    ngx_queues_files_task_t  *task;
+
+    op = ngx_queues_files_op_create(1, done, data);
+    if (op == NULL) {
+        return NGX_ERROR;
+    }
+
+    task = ngx_queues_files_op_add(op, kind, 1, size);
+    if (task == NULL) {
+        return ngx_queues_files_start(op, NGX_ERROR);
+    }
+
+    task->work = work;
+    task->items->file.body = (ngx_str_t) { size, ngx_queues_files_state(task) };
+
+    ngx_cpystrn(task->path, (u_char *) path, sizeof(task->path));
+
+    if (state) {
+        ngx_memcpy(ngx_queues_files_state(task), state, size);
+
+    } else {
+        ngx_memzero(ngx_queues_files_state(task), size);
+    }
+
+    id = ngx_queues_files_directory_id();
+
+    if (id) {
+        ngx_memcpy(task->id, id->data, sizeof(task->id));
+
+    } else {
+        task->outcome.cause = NGX_QUEUES_FILES_NO_ID;
     }
 
     return ngx_queues_files_start(op, NGX_OK);

@@ -68,12 +68,14 @@ ngx_int_t ngx_queues_files_read(const ngx_str_t *root,
     void *data);
 
 /*
- * Removes a folder with its files, if the directory has this id.  The result is
- * one status, which is also OK if the folder did not exist.
+ * Removes a folder with its files, if the directory has this id.  If there are
+ * survivors, each after a comma, it removes only the other files.  The result is
+ * one status, which is also OK if the folder did not exist, and the size that
+ * remains.
  */
 ngx_int_t ngx_queues_files_remove_folder(const ngx_str_t *root,
     const ngx_str_t *directory_id, const ngx_str_t *folder,
-    ngx_queues_files_done_pt done, void *data);
+    const ngx_str_t *survivors, ngx_queues_files_done_pt done, void *data);
 
 /* Removes a file of a released folder, and then the folder if it is empty. */
 void ngx_queues_files_discard(const ngx_str_t *root,

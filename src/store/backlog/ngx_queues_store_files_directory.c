@@ -2,6 +2,7 @@
 /* The directory's id, its periodic check, and the folders that are synced. */
 
 #include "ngx_queues_store_files_io.h"
+#include "ngx_queues_store_nodes.h"
 
 #include <openssl/rand.h>
 
@@ -183,7 +184,9 @@ ngx_queues_files_prepare(ngx_cycle_t *cycle)
             ngx_log_error(NGX_LOG_ERR, cycle->log, err,
                           "cannot create the backlog directory's id "
                           "\"%V/%s\": make the directory writable, and reload "
-                          "nginx", &conf->name, NGX_QUEUES_FILES_ID);
+                          "nginx; if a network file system denies root access, "
+                          "create the file as the worker user with \"openssl "
+                          "rand -hex 4\"", &conf->name, NGX_QUEUES_FILES_ID);
         }
 
         (void) ngx_queues_files_read_id(directory, &outcome);
@@ -207,6 +210,12 @@ ngx_queues_files_start_check(ngx_event_t *ev)
     }
 
     ngx_add_timer(ev, NGX_QUEUES_FILES_CHECK_INTERVAL);
+
+    ngx_queues_volume_tick();
+
+    if (ngx_worker == 0) {
+        ngx_queues_nodes_tick();
+    }
 
     op = ngx_queues_files_op_create(1, NULL, NULL);
     if (op == NULL) {

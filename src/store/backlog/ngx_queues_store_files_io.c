@@ -13,6 +13,9 @@
 /* O_NONBLOCK: opening a FIFO must not hang */
 #define NGX_QUEUES_FILES_INPUT        (O_RDONLY|O_NONBLOCK|O_CLOEXEC)
 
+/* or a tenth of all; a default ext4 has this many for each GiB */
+#define NGX_QUEUES_FILES_FREE_INODES  65536
+
 /* room for a record's clear header */
 #define NGX_QUEUES_FILES_HEADER_MAX   4096
 
@@ -131,7 +134,7 @@ ngx_queues_files_sync_entries(ngx_fd_t directory)
 }
 
 
-/* Sets the free space, and fails if it is below min_free. */
+/* Sets the free space and inodes, and fails if either is below its reserve. */
 
 static ngx_int_t
 ngx_queues_files_measure(ngx_queues_files_task_t *task, ngx_fd_t directory)
@@ -148,9 +151,19 @@ ngx_queues_files_measure(ngx_queues_files_task_t *task, ngx_fd_t directory)
         task->outcome.free = NGX_MAX_OFF_T_VALUE;
     }
 
+    task->outcome.inodes = (fs.f_files && fs.f_favail <= NGX_MAX_OFF_T_VALUE)
+                           ? (off_t) fs.f_favail : -1;
+
     if (task->outcome.free < task->conf->min_free) {
         return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_NO_SPACE,
                                       0);
+    }
+
+    if (task->conf->min_free
+        && fs.f_favail < ngx_min(fs.f_files / 10, NGX_QUEUES_FILES_FREE_INODES))
+    {
+        return ngx_queues_files_error(&task->outcome,
+                                      NGX_QUEUES_FILES_NO_INODES, 0);
     }
 
     return NGX_OK;
@@ -451,8 +464,8 @@ ngx_queues_files_read_file(ngx_queues_files_task_t *task, ngx_fd_t directory)
 
 
 /*
- * An error that is not the file's own must not use up its message's receives,
- * or a whole backlog would be dead-lettered.  F_OK checks only the folders.
+ * An error that is not the file's own must not hide its message, which another
+ * node may be able to read.  F_OK checks only the folders.
  */
 
 static void
@@ -485,7 +498,7 @@ ngx_queues_files_run(void *data, ngx_log_t *log)
     ngx_fd_t   directory;
     ngx_int_t  rc;
 
-    static void (*const handlers[])(ngx_queues_files_task_t *, ngx_fd_t) = {
+    static const ngx_queues_files_work_pt  handlers[] = {
         [NGX_QUEUES_FILES_CHECK] = ngx_queues_files_check,
         [NGX_QUEUES_FILES_WRITE] = ngx_queues_files_write_items,
         [NGX_QUEUES_FILES_READ] = ngx_queues_files_read_item,
@@ -509,7 +522,7 @@ ngx_queues_files_run(void *data, ngx_log_t *log)
                            NGX_QUEUES_FILES_RUNNING)
         && rc == NGX_OK)
     {
-        handlers[task->kind](task, directory);
+        (task->work ? task->work : handlers[task->kind])(task, directory);
     }
 
     (void) ngx_queues_files_finish(task);

@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_store_files_task.h"
+#include "ngx_queues_store_nodes.h"
 
 
 /* of the default pool's 32 threads; slow syncs leave the rest for reads */
@@ -21,8 +22,9 @@
 #define NGX_QUEUES_FILES_LINGER        1000     /* ms */
 
 #define ngx_queues_files_is_writer(task)                                      \
-    ((task)->kind != NGX_QUEUES_FILES_READ                                    \
-     && (task)->kind != NGX_QUEUES_FILES_CHECK)
+    ((task)->kind == NGX_QUEUES_FILES_WRITE                                   \
+     || (task)->kind == NGX_QUEUES_FILES_REMOVE                               \
+     || (task)->kind == NGX_QUEUES_FILES_DISCARD)
 
 
 typedef struct {
@@ -288,12 +290,17 @@ ngx_queues_files_admit(const ngx_queues_files_task_t *task)
 {
     ngx_queues_files_queue_t *q = &ngx_queues_files_queue;
 
+    ngx_queues_files_cause_e  cause;
+
     if (task->conf == NULL) {
         return NGX_QUEUES_FILES_NO_PATH;
     }
 
-    if (task->outcome.cause != NGX_QUEUES_FILES_SUCCESS) {
-        return task->outcome.cause;
+    cause = task->outcome.cause != NGX_QUEUES_FILES_SUCCESS
+            ? task->outcome.cause : ngx_queues_volume_admit(task->kind);
+
+    if (cause != NGX_QUEUES_FILES_SUCCESS) {
+        return cause;
     }
 
     /* a check ends the stall if the directory works while old threads hang */
@@ -326,8 +333,8 @@ ngx_queues_files_admit(const ngx_queues_files_task_t *task)
 }
 
 
-void
-ngx_queues_files_op_start(ngx_queues_files_op_t *op)
+static void
+ngx_queues_files_op_post(ngx_queues_files_op_t *op)
 {
     ngx_uint_t                 i;
     ngx_queues_files_task_t   *task;
@@ -356,6 +363,42 @@ ngx_queues_files_op_start(ngx_queues_files_op_t *op)
 
     ngx_queues_files_post_waiting();
     ngx_queues_files_op_release(op);
+}
+
+
+static void
+ngx_queues_files_op_announced(void *data,
+    const ngx_queues_nodes_verdict_t *verdict)
+{
+    ngx_queues_files_op_t *op = data;
+
+    ngx_uint_t  i;
+
+    for (i = 0; i < op->ntasks && !ngx_queues_nodes_is_announced(); i++) {
+        op->tasks[i]->outcome.cause = NGX_QUEUES_FILES_UNANNOUNCED;
+    }
+
+    ngx_queues_files_op_post(op);
+}
+
+
+/* Other nodes must be able to know of this one before they miss its files. */
+
+void
+ngx_queues_files_op_start(ngx_queues_files_op_t *op)
+{
+    if (op->ntasks == 0 || op->tasks[0]->kind != NGX_QUEUES_FILES_WRITE
+        || ngx_queues_nodes_is_announced()
+        || ngx_queues_files_admit(op->tasks[0]) != NGX_QUEUES_FILES_SUCCESS)
+    {
+        ngx_queues_files_op_post(op);
+
+    } else if (ngx_queues_nodes_compare(NGX_QUEUES_NODES_RENEW,
+                                        ngx_queues_files_op_announced, op)
+               != NGX_OK)
+    {
+        ngx_queues_files_op_announced(op, NULL);
+    }
 }
 
 
@@ -424,40 +467,44 @@ ngx_queues_files_abandon(ngx_queues_files_task_t *task)
 }
 
 
+/* verdict is NULL if none was needed, or there is no memory for one. */
+
 static void
-ngx_queues_files_op_end(ngx_event_t *ev)
+ngx_queues_files_op_finish(void *data, const ngx_queues_nodes_verdict_t *verdict)
 {
-    ngx_queues_files_op_t *op = ev->data;
+    ngx_queues_files_op_t *op = data;
 
-    ngx_uint_t                 i, k, n;
-    ngx_queues_file_t          result, *file;
-    ngx_queues_files_task_t   *task;
-    ngx_queues_files_cause_e   cause;
-
-    if (ev->timer_set) {
-        ngx_del_timer(ev);
-    }
-
-    if (ev->posted) {
-        ngx_delete_posted_event(ev);
-    }
+    ngx_uint_t                   i, k, n;
+    ngx_queues_file_t            result, *file;
+    ngx_queues_files_task_t     *task;
+    ngx_queues_files_outcome_t   outcome;
 
     n = 0;
 
     for (i = 0; i < op->ntasks; i++) {
         task = op->tasks[i];
-        cause = ngx_queues_files_abandon(task);
+
+        if (task->given_up == NGX_QUEUES_FILES_SUCCESS) {
+            ngx_queues_files_remember(task);
+            outcome = task->outcome;
+
+        } else {
+            outcome = *ngx_queues_files_failure(task->given_up);
+        }
+
+        if (outcome.cause == NGX_QUEUES_FILES_MISSING) {
+            if (verdict == NULL || verdict->problem) {
+                outcome.cause = NGX_QUEUES_FILES_UNPROVEN;
+
+            } else if (verdict->unseen) {
+                outcome.cause = NGX_QUEUES_FILES_UNSHARED;
+            }
+        }
 
         ngx_memzero(&result, sizeof(ngx_queues_file_t));
 
-        if (cause == NGX_QUEUES_FILES_SUCCESS) {
-            ngx_queues_files_remember(task);
-            ngx_queues_files_report(task, &task->outcome, &result);
-
-        } else {
-            ngx_queues_files_report(task, ngx_queues_files_failure(cause),
-                                    &result);
-        }
+        ngx_queues_files_report(task, &outcome, &result);
+        ngx_queues_volume_observe(task, &outcome);
 
         for (k = 0; k < task->n; k++) {
             file = &op->files[n++];
@@ -475,4 +522,45 @@ ngx_queues_files_op_end(ngx_event_t *ev)
     }
 
     ngx_queues_files_op_free(op);
+}
+
+
+/* A missing file is lost only if no node can have written it elsewhere. */
+
+static void
+ngx_queues_files_op_end(ngx_event_t *ev)
+{
+    ngx_queues_files_op_t *op = ev->data;
+
+    ngx_uint_t                i, is_missing;
+    ngx_queues_files_task_t  *task;
+
+    if (ev->timer_set) {
+        ngx_del_timer(ev);
+    }
+
+    if (ev->posted) {
+        ngx_delete_posted_event(ev);
+    }
+
+    /* a task that returns from now on must not end it again */
+
+    op->pending++;
+    is_missing = 0;
+
+    for (i = 0; i < op->ntasks; i++) {
+        task = op->tasks[i];
+        task->given_up = ngx_queues_files_abandon(task);
+
+        is_missing |= (task->given_up == NGX_QUEUES_FILES_SUCCESS
+                       && task->outcome.cause == NGX_QUEUES_FILES_MISSING);
+    }
+
+    if (!is_missing
+        || ngx_queues_nodes_compare(NGX_QUEUES_NODES_COMPARE,
+                                    ngx_queues_files_op_finish, op)
+           != NGX_OK)
+    {
+        ngx_queues_files_op_finish(op, NULL);
+    }
 }

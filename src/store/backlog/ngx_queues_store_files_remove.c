@@ -2,6 +2,7 @@
 /* Removes folders and files, in a thread. */
 
 #include "ngx_queues_store_files_io.h"
+#include "ngx_queues_store_permit.h"
 
 
 /*
@@ -38,10 +39,36 @@ ngx_queues_files_descend(ngx_fd_t base, const char *path, ngx_uint_t depth,
 }
 
 
-/* Unlinks a folder's entries, and goes on after an error. */
+static ngx_int_t
+ngx_queues_files_remove_entry(ngx_queues_files_task_t *task, ngx_fd_t folder,
+    const char *name)
+{
+    ngx_file_info_t  info;
+
+    if (ngx_strcmp(name, ".") == 0 || ngx_strcmp(name, "..") == 0) {
+        return NGX_OK;
+    }
+
+    if (ngx_strstr(ngx_queues_files_state(task), name) == NULL) {
+        return (unlinkat(folder, name, 0) == 0 || ngx_errno == NGX_ENOENT)
+               ? NGX_OK : NGX_ERROR;
+    }
+
+    if (fstatat(folder, name, &info, AT_SYMLINK_NOFOLLOW) == -1) {
+        return NGX_ERROR;
+    }
+
+    task->items->file.size += ngx_max(info.st_size, NGX_QUEUES_PERMIT_FILE_MIN);
+
+    return NGX_OK;
+}
+
+
+/* Unlinks a folder's entries except the survivors, and goes on after an error. */
 
 static ngx_int_t
-ngx_queues_files_empty_folder(ngx_fd_t project, const char *name)
+ngx_queues_files_empty_folder(ngx_queues_files_task_t *task, ngx_fd_t project,
+    const char *name)
 {
     DIR            *dir;
     ngx_fd_t        fd;
@@ -61,17 +88,16 @@ ngx_queues_files_empty_folder(ngx_fd_t project, const char *name)
 
     err = 0;
 
-    /* if this ends early, the caller's rmdir() fails */
+    do {
+        ngx_set_errno(0);
+        entry = readdir(dir);
 
-    while ((entry = readdir(dir)) != NULL) {
-
-        if (ngx_strcmp(entry->d_name, ".") != 0
-            && ngx_strcmp(entry->d_name, "..") != 0
-            && unlinkat(fd, entry->d_name, 0) == -1 && ngx_errno != NGX_ENOENT)
+        if (entry ? ngx_queues_files_remove_entry(task, fd, entry->d_name) != NGX_OK
+                  : ngx_errno != 0)
         {
             err = ngx_errno;
         }
-    }
+    } while (entry);
 
     (void) closedir(dir);
     ngx_set_errno(err);
@@ -83,6 +109,8 @@ ngx_queues_files_empty_folder(ngx_fd_t project, const char *name)
 void
 ngx_queues_files_remove(ngx_queues_files_task_t *task, ngx_fd_t directory)
 {
+    const char *survivors = ngx_queues_files_state(task);
+
     ngx_fd_t     project;
     const char  *name;
 
@@ -92,8 +120,8 @@ ngx_queues_files_remove(ngx_queues_files_task_t *task, ngx_fd_t directory)
     /* Redis forgets the folder next, so it must not reappear after a crash */
 
     if (project == -1
-        || ngx_queues_files_empty_folder(project, name) != NGX_OK
-        || unlinkat(project, name, AT_REMOVEDIR) == -1
+        || ngx_queues_files_empty_folder(task, project, name) != NGX_OK
+        || (!survivors[0] && unlinkat(project, name, AT_REMOVEDIR) == -1)
         || ngx_queues_files_sync_entries(project) != NGX_OK)
     {
         if (ngx_errno == NGX_ENOENT) {

@@ -2,6 +2,7 @@
 /* Turns a task's outcome into a status, counters, log lines and the finding. */
 
 #include "ngx_queues_store_files_task.h"
+#include "ngx_queues_store_faults.h"
 #include "../../conf/ngx_queues_conf_findings.h"
 
 
@@ -9,6 +10,9 @@
 
 /* the fault depends on the kind of task */
 #define NGX_QUEUES_FILES_OF_KIND       NGX_QUEUES_STAT_NFAULTS
+
+/* it follows from a failure that has been reported */
+#define NGX_QUEUES_FILES_REPORTED      (NGX_QUEUES_STAT_NFAULTS + 1)
 
 
 typedef struct {
@@ -56,6 +60,27 @@ static const ngx_queues_files_cause_t  ngx_queues_files_causes[] = {
         NGX_QUEUES_FILE_NO_DIRECTORY, NGX_QUEUES_FILES_OF_KIND,
         "the worker lacks access to a folder, or descriptors or memory" },
 
+    [NGX_QUEUES_FILES_FAILED_VOLUME] = {
+        NGX_QUEUES_FILE_NO_DIRECTORY, NGX_QUEUES_FILES_REPORTED,
+        "the backlog directory's volume has failed" },
+
+    [NGX_QUEUES_FILES_UNANNOUNCED] = {
+        NGX_QUEUES_FILE_NO_DIRECTORY, NGX_QUEUES_FILES_REPORTED,
+        "this node could not write its token" },
+
+    [NGX_QUEUES_FILES_UNSHARED] = {
+        NGX_QUEUES_FILE_NO_DIRECTORY, NGX_QUEUES_STAT_FAULT_UNSHARED,
+        "another node's writes have not appeared in this backlog directory" },
+
+    [NGX_QUEUES_FILES_UNPROVEN] = {
+        NGX_QUEUES_FILE_NO_DIRECTORY, NGX_QUEUES_FILES_REPORTED,
+        "a file is missing, and it could not check that all nodes share the "
+        "backlog directory" },
+
+    [NGX_QUEUES_FILES_NO_INODES] = {
+        NGX_QUEUES_FILE_FAILED, NGX_QUEUES_STAT_FAULT_SPACE,
+        "the file system is running out of inodes" },
+
     [NGX_QUEUES_FILES_NO_SPACE] = {
         NGX_QUEUES_FILE_FAILED, NGX_QUEUES_STAT_FAULT_SPACE,
         "free space is below min_free" },
@@ -77,10 +102,10 @@ static const ngx_queues_files_cause_t  ngx_queues_files_causes[] = {
         "the file operation timed out" },
 
     [NGX_QUEUES_FILES_MISSING] = {
-        NGX_QUEUES_FILE_LOST, 0, "the file is missing" },
+        NGX_QUEUES_FILE_LOST, NGX_QUEUES_STAT_FAULT_LOSS, "the file is missing" },
 
     [NGX_QUEUES_FILES_DAMAGED] = {
-        NGX_QUEUES_FILE_LOST, 0, "the file is damaged" }
+        NGX_QUEUES_FILE_LOST, NGX_QUEUES_STAT_FAULT_LOSS, "the file is damaged" }
 };
 
 
@@ -89,7 +114,11 @@ static const ngx_queues_files_action_t  ngx_queues_files_actions[] = {
     [NGX_QUEUES_FILES_WRITE] = { "write to", NGX_QUEUES_STAT_FAULT_WRITE },
     [NGX_QUEUES_FILES_READ] = { "read", NGX_QUEUES_STAT_FAULT_READ },
     [NGX_QUEUES_FILES_REMOVE] = { "remove", NGX_QUEUES_STAT_FAULT_REMOVE },
-    [NGX_QUEUES_FILES_DISCARD] = { "remove", NGX_QUEUES_STAT_FAULT_REMOVE }
+    [NGX_QUEUES_FILES_DISCARD] = { "remove", NGX_QUEUES_STAT_FAULT_REMOVE },
+    [NGX_QUEUES_FILES_LIST] = { "list", NGX_QUEUES_STAT_FAULT_LIST },
+    [NGX_QUEUES_FILES_TOKEN] = { "write to", NGX_QUEUES_STAT_FAULT_TOKEN },
+    [NGX_QUEUES_FILES_PROBE] = { "write to", NGX_QUEUES_STAT_FAULT_WRITE },
+    [NGX_QUEUES_FILES_REREAD] = { "read", NGX_QUEUES_STAT_FAULT_READ }
 };
 
 
@@ -113,6 +142,7 @@ ngx_queues_files_subject(const ngx_queues_files_task_t *task, ngx_uint_t fault)
 
     case NGX_QUEUES_STAT_FAULT_READ:
     case NGX_QUEUES_STAT_FAULT_REMOVE:
+    case NGX_QUEUES_STAT_FAULT_LIST:
         len = ngx_strlen(path);
         break;
 
@@ -127,15 +157,17 @@ ngx_queues_files_subject(const ngx_queues_files_task_t *task, ngx_uint_t fault)
 static void
 ngx_queues_files_clear(const ngx_queues_files_task_t *task, ngx_uint_t which)
 {
-    ngx_queues_stat_fault_t  *fault;
-
-    fault = &ngx_queues_stat_node->backlog_faults[which];
-
-    if (ngx_queues_stat_fault_lasts(fault)
-        && fault->subject == ngx_queues_files_subject(task, which))
-    {
-        fault->evidence[0] = '\0';
+    if (ngx_queues_fault_lasts(which)) {
+        ngx_queues_fault_clear(which, ngx_queues_files_subject(task, which));
     }
+}
+
+
+static ngx_uint_t
+ngx_queues_files_is_full(const ngx_queues_files_outcome_t *outcome)
+{
+    return ngx_queues_files_causes[outcome->cause].fault
+           == NGX_QUEUES_STAT_FAULT_SPACE;
 }
 
 
@@ -154,14 +186,16 @@ ngx_queues_files_recover(const ngx_queues_files_task_t *task,
     }
 
     if (outcome->free >= 0
-        && (outcome->free >= task->conf->min_free || !task->conf->written))
+        && (!task->conf->written
+            || (outcome->free >= task->conf->min_free
+                && !ngx_queues_files_is_full(outcome))))
     {
         ngx_queues_files_clear(task, NGX_QUEUES_STAT_FAULT_SPACE);
     }
 
     if (status == NGX_QUEUES_FILE_OK || status == NGX_QUEUES_FILE_LOST
         || (task->kind == NGX_QUEUES_FILES_CHECK
-            && outcome->cause == NGX_QUEUES_FILES_NO_SPACE))
+            && ngx_queues_files_is_full(outcome)))
     {
         ngx_queues_files_clear(task, NGX_QUEUES_STAT_FAULT_OTHER_ID);
         ngx_queues_files_clear(task,
@@ -187,9 +221,9 @@ ngx_queues_files_count(const ngx_queues_files_task_t *task,
 }
 
 
-/* Writes the path and the cause, with a null, and returns their length. */
+/* Writes the path and the cause, with a null. */
 
-static size_t
+static void
 ngx_queues_files_describe(const ngx_queues_files_task_t *task,
     const ngx_queues_files_outcome_t *outcome, u_char *text)
 {
@@ -212,14 +246,15 @@ ngx_queues_files_describe(const ngx_queues_files_task_t *task,
         p = ngx_slprintf(p, last, " (%O of %O bytes)", outcome->free,
                          task->conf->min_free);
 
+    } else if (outcome->cause == NGX_QUEUES_FILES_NO_INODES) {
+        p = ngx_slprintf(p, last, " (%O are free)", outcome->inodes);
+
     } else if (outcome->cause == NGX_QUEUES_FILES_OTHER_ID && outcome->id[0]) {
         p = ngx_slprintf(p, last, " (%*s, not %*s)", sizeof(task->id), task->id,
                          sizeof(outcome->id), outcome->id);
     }
 
     *p = '\0';
-
-    return p - text;
 }
 
 
@@ -230,8 +265,7 @@ ngx_queues_files_log(const ngx_queues_files_task_t *task,
     ngx_msec_t                *logged;
     const ngx_queues_check_t  *check;
 
-    static ngx_msec_t  times[NGX_QUEUES_FILES_DISCARD + 1]
-                            [NGX_QUEUES_FILES_NCAUSES];
+    static ngx_msec_t  times[NGX_QUEUES_FILES_NKINDS][NGX_QUEUES_FILES_NCAUSES];
 
     logged = &times[task->kind][cause];
 
@@ -248,11 +282,14 @@ ngx_queues_files_log(const ngx_queues_files_task_t *task,
 
     if (ngx_queues_files_causes[cause].status == NGX_QUEUES_FILE_LOST) {
         ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                      "backlog file lost: %s; restore it from a backup", text);
+                      "backlog file lost: %s; restore it from a backup, then "
+                      "redrive the dead letters", text);
         return;
     }
 
-    check = &ngx_queues_checks[NGX_QUEUES_CHECK_BACKLOG_PATH];
+    check = &ngx_queues_checks[cause == NGX_QUEUES_FILES_UNSHARED
+                               ? NGX_QUEUES_CHECK_BACKLOG_UNSHARED
+                               : NGX_QUEUES_CHECK_BACKLOG_PATH];
 
     ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                   "backlog directory failed: %s: %s; %s (check \"%V\")",
@@ -264,29 +301,23 @@ static void
 ngx_queues_files_raise(const ngx_queues_files_task_t *task,
     const ngx_queues_files_outcome_t *outcome)
 {
-    size_t                           len;
-    u_char                           text[NGX_QUEUES_STAT_FAULT_MAX];
-    ngx_uint_t                       which;
-    ngx_queues_stat_fault_t         *fault;
-    const ngx_queues_files_cause_t  *cause;
+    u_char      text[NGX_QUEUES_STAT_FAULT_MAX];
+    ngx_uint_t  which;
 
-    cause = &ngx_queues_files_causes[outcome->cause];
-    len = ngx_queues_files_describe(task, outcome, text);
+    which = ngx_queues_files_causes[outcome->cause].fault;
 
-    ngx_queues_files_log(task, outcome->cause, text);
-
-    if (cause->status == NGX_QUEUES_FILE_LOST) {
+    if (which == NGX_QUEUES_FILES_REPORTED) {
         return;
     }
 
-    which = cause->fault == NGX_QUEUES_FILES_OF_KIND
-            ? ngx_queues_files_actions[task->kind].fault : cause->fault;
+    if (which == NGX_QUEUES_FILES_OF_KIND) {
+        which = ngx_queues_files_actions[task->kind].fault;
+    }
 
-    fault = &ngx_queues_stat_node->backlog_faults[which];
+    ngx_queues_files_describe(task, outcome, text);
+    ngx_queues_files_log(task, outcome->cause, text);
 
-    fault->seen = ngx_current_msec;
-    fault->subject = ngx_queues_files_subject(task, which);
-    ngx_memcpy(fault->evidence, text, len + 1);
+    ngx_queues_fault_set(which, ngx_queues_files_subject(task, which), text);
 }
 
 
@@ -308,10 +339,10 @@ ngx_queues_files_report(const ngx_queues_files_task_t *task,
         }
 
         ngx_queues_stat_node->backlog_free = ngx_max(outcome->free, 0);
+        ngx_queues_stat_node->backlog_inodes = outcome->inodes;
         ngx_queues_stat_node->backlog_measured = (outcome->free >= 0);
 
-        if (outcome->cause == NGX_QUEUES_FILES_NO_SPACE && !task->conf->written)
-        {
+        if (ngx_queues_files_is_full(outcome) && !task->conf->written) {
             return;
         }
     }

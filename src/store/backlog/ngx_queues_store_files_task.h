@@ -29,7 +29,14 @@ typedef enum {
     NGX_QUEUES_FILES_WRITE,
     NGX_QUEUES_FILES_READ,
     NGX_QUEUES_FILES_REMOVE,
-    NGX_QUEUES_FILES_DISCARD
+    NGX_QUEUES_FILES_DISCARD,
+
+    /* for ngx_queues_files_submit() */
+    NGX_QUEUES_FILES_LIST,
+    NGX_QUEUES_FILES_TOKEN,
+    NGX_QUEUES_FILES_PROBE,
+    NGX_QUEUES_FILES_REREAD,
+    NGX_QUEUES_FILES_NKINDS
 } ngx_queues_files_kind_e;
 
 
@@ -50,7 +57,12 @@ typedef enum {
     NGX_QUEUES_FILES_OTHER_ID,
     NGX_QUEUES_FILES_BUSY,
     NGX_QUEUES_FILES_UNREACHABLE,
+    NGX_QUEUES_FILES_FAILED_VOLUME,
+    NGX_QUEUES_FILES_UNANNOUNCED,
+    NGX_QUEUES_FILES_UNSHARED,
+    NGX_QUEUES_FILES_UNPROVEN,           /* missing, but perhaps only here */
     NGX_QUEUES_FILES_NO_SPACE,
+    NGX_QUEUES_FILES_NO_INODES,
     NGX_QUEUES_FILES_NO_ACCESS,
     NGX_QUEUES_FILES_BAD_NAME,
     NGX_QUEUES_FILES_IO_ERROR,
@@ -65,6 +77,7 @@ typedef struct {
     ngx_queues_files_cause_e    cause;
     ngx_err_t                   err;
     off_t                       free;    /* bytes; -1: not measured */
+    off_t                       inodes;  /* free; -1: no limit */
     u_char                      id[NGX_QUEUES_BASE_DIRECTORY_LEN];  /* as read,
                                                                   or zeros */
 } ngx_queues_files_outcome_t;
@@ -78,7 +91,12 @@ typedef struct {
 } ngx_queues_files_item_t;
 
 
-typedef struct ngx_queues_files_op_s  ngx_queues_files_op_t;
+typedef struct ngx_queues_files_op_s    ngx_queues_files_op_t;
+typedef struct ngx_queues_files_task_s  ngx_queues_files_task_t;
+
+/* What a thread does once it has checked the directory's id. */
+typedef void (*ngx_queues_files_work_pt)(ngx_queues_files_task_t *task,
+    ngx_fd_t directory);
 
 
 /*
@@ -86,8 +104,9 @@ typedef struct ngx_queues_files_op_s  ngx_queues_files_op_t;
  * FINISHED.  The fields before them do not change while it runs.
  */
 
-typedef struct {
+struct ngx_queues_files_task_s {
     ngx_queues_files_kind_e          kind;
+    ngx_queues_files_work_pt         work;      /* NULL: that of its kind */
     ngx_queues_conf_backlog_path_t  *conf;
     ngx_uint_t                       n;
     ngx_flag_t                       parents_synced;
@@ -110,10 +129,11 @@ typedef struct {
     ngx_queue_t                      queue;     /* while waiting or overdue */
     ngx_queues_files_op_t           *op;        /* NULL once that has ended */
     size_t                           size;      /* of this allocation */
+    ngx_queues_files_cause_e         given_up;  /* SUCCESS if it has finished */
     unsigned                         waiting:1; /* for its turn to be posted */
     unsigned                         posted:1;
     unsigned                         began:1;   /* before it timed out */
-} ngx_queues_files_task_t;
+};
 
 
 /* one call, which ends when its tasks have ended or its timer expires */
@@ -129,12 +149,27 @@ struct ngx_queues_files_op_s {
 };
 
 
+/* a submitted task's state, or a removal's survivors */
+#define ngx_queues_files_state(task)  ((void *) ((task)->items + 1))
+
 /* an outcome that no thread has produced */
 #define ngx_queues_files_failure(why)                                         \
     (&(ngx_queues_files_outcome_t) { .cause = (why), .free = -1 })
 
 
 #pragma GCC visibility push(hidden)
+
+
+/* ngx_queues_store_files.c */
+
+/*
+ * Runs work in a thread, with a copy of the state; NULL stands for zeros.  path
+ * is below the directory, and names the task in reports.  done gets one file.
+ * If that is OK, its body is the state as the work left it.
+ */
+ngx_int_t ngx_queues_files_submit(ngx_queues_files_kind_e kind,
+    const char *path, ngx_queues_files_work_pt work, const void *state,
+    size_t size, ngx_queues_files_done_pt done, void *data);
 
 
 /* ngx_queues_store_files_queue.c */
@@ -165,6 +200,18 @@ void ngx_queues_files_run(void *data, ngx_log_t *log);
 /* Counts and logs an outcome, updates the finding, and sets file's status. */
 void ngx_queues_files_report(const ngx_queues_files_task_t *task,
     const ngx_queues_files_outcome_t *outcome, ngx_queues_file_t *file);
+
+
+/* ngx_queues_store_volume.c */
+
+/* Why the volume's state does not allow such a task; SUCCESS if it does. */
+ngx_queues_files_cause_e ngx_queues_volume_admit(ngx_queues_files_kind_e kind);
+
+void ngx_queues_volume_observe(const ngx_queues_files_task_t *task,
+    const ngx_queues_files_outcome_t *outcome);
+
+/* Finds out whether the volume works again.  Workers call it every 5 s. */
+void ngx_queues_volume_tick(void);
 
 
 /* ngx_queues_store_files_directory.c */

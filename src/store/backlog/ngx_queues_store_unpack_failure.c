@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_store_unpack.h"
+#include "ngx_queues_store_faults.h"
 #include "../queue/ngx_queues_store_queue_call.h"
 
 
@@ -281,6 +282,7 @@ ngx_queues_unpack_withhold(ngx_queues_store_call_t *call,
     if (cause) {
         text = (ngx_str_t) { ngx_strlen(cause), (u_char *) cause };
         ngx_queues_withhold_log(&call->root, batch, NULL, &text);
+        ngx_queues_fault_set_unreadable(&call->root);
 
         batch->contents = NULL;
         args.problem = ngx_queues_withhold_text(pool, NGX_QUEUES_WITHHOLD_ALL,

@@ -54,7 +54,7 @@ typedef struct {
     ngx_uint_t         leased;   /* this worker holds the lease */
     int64_t            next;     /* ms, -1: never; or until the lease ends */
     int64_t            active;   /* push subscriptions */
-    ngx_queues_list_t  directories;  /* the id, if folders are released */
+    ngx_queues_list_t  directories;  /* one, if the project has files */
 } ngx_queues_store_maintained_t;
 
 
@@ -70,7 +70,12 @@ static const ngx_queues_function_t  ngx_queues_store_maintain_function = {
         ngx_queues_column(ngx_queues_store_maintained_t, next, INT),
         ngx_queues_column(ngx_queues_store_maintained_t, active, INT),
         ngx_queues_column_rows(ngx_queues_store_maintained_t, directories, ROWS,
-            ngx_queues_columns(ngx_queues_column_value(id, TEXT))))
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_cleanup_directory_t, id, TEXT),
+                ngx_queues_column(ngx_queues_cleanup_directory_t, bytes, UINT),
+                ngx_queues_column(ngx_queues_cleanup_directory_t, is_held, FLAG),
+                ngx_queues_column(ngx_queues_cleanup_directory_t, has_removals,
+                                  FLAG))))
 };
 
 

@@ -149,11 +149,13 @@ const ngx_queues_function_t  ngx_queues_store_push_join_function = {
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_join_t, worker, TEXT),
         ngx_queues_column(ngx_queues_store_join_t, since, UINT),
-        ngx_queues_column(ngx_queues_store_join_t, limit, UINT)),
+        ngx_queues_column(ngx_queues_store_join_t, limit, UINT),
+        ngx_queues_column(ngx_queues_store_join_t, impaired, FLAG)),
     .reply = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_joined_t, since, UINT),
         ngx_queues_column(ngx_queues_store_joined_t, more, FLAG),
         ngx_queues_column(ngx_queues_store_joined_t, next_expiry, INT),
+        ngx_queues_column(ngx_queues_store_joined_t, impaired, FLAG),
         ngx_queues_column_rows(ngx_queues_store_joined_t, workers, LIST,
                                ngx_queues_store_worker_column),
         ngx_queues_column_rows(ngx_queues_store_joined_t, projects, ROWS,

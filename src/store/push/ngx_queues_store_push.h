@@ -124,6 +124,7 @@ typedef struct {
     ngx_str_t                  worker;       /* no spaces, at most 64 bytes */
     uint64_t                   since;        /* from the last reply, or 0 */
     uint64_t                   limit;        /* of projects */
+    ngx_uint_t                 impaired;     /* it cannot read its backlog */
 } ngx_queues_store_join_t;
 
 
@@ -139,6 +140,7 @@ typedef struct {
     ngx_uint_t                 more;
     int64_t                    next_expiry;  /* ms until another worker's lease
                                                 ends; -1: there is none */
+    ngx_uint_t                 impaired;     /* some worker is */
     ngx_queues_list_t          workers;      /* ngx_str_t, sorted */
     ngx_queues_list_t          projects;     /* those that changed */
 } ngx_queues_store_joined_t;

@@ -1,0 +1,234 @@
+-- Compares the nodes that Redis knows with the token files that one of them has found
+-- in its backlog directory: see "Sharing" in docs/internals/backlog.md.
+--
+-- Redis issues each node a stamp.  The node writes it to its file, syncs that, and
+-- gets the next one.  So a file never has a later stamp than Redis has issued, unless
+-- another Redis issued it.  Stamps and times come from a clock that never goes back.
+--
+-- The hash KEY:nodes:DIRECTORY has the field clock, "time real-time adopted", and a
+-- field for each token, with these times:
+--
+-- joined     Its first call
+-- called     Its last call
+-- issued     The last stamp that it was given
+-- written    The last stamp that it has synced, or 0
+-- advanced   When it reported that
+-- doubting   Since when it has not seen some node's writes, or 0
+-- retired    When its file began to be removed, or 0
+
+local Nodes = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local call, max, min = redis.call, math.max, math.min
+
+-- all in ms
+local STOPPED = 15000           -- without a write: three renewals
+local CACHED = 60000            -- for which a mount may show old contents
+local UNSHARED = CACHED + 15000 -- of doubt, until it is reported
+local PROOF = 2 * CACHED        -- before a node removes folders
+local RETIRED = 600000          -- without a call
+
+local FILES_PER_CALL = 20       -- to remove
+local FIELDS = { 'joined', 'called', 'issued', 'written', 'advanced', 'doubting',
+                 'retired' }
+
+
+local function read_numbers(text)
+    local numbers = Lib.matches(text or '', '%d+')
+
+    for index, digits in ipairs(numbers) do
+        numbers[index] = tonumber(digits)
+    end
+
+    return numbers
+end
+
+
+local function parse(text)
+    local node, numbers = {}, read_numbers(text)
+
+    for index, name in ipairs(FIELDS) do
+        node[name] = numbers[index] or 0
+    end
+
+    return node
+end
+
+
+local function write(key, token, node)
+    local words = {}
+
+    for index, name in ipairs(FIELDS) do
+        words[index] = Lib.text(node[name])
+    end
+
+    call('HSET', key, token, table.concat(words, ' '))
+end
+
+
+-- Returns the state of one comparison.
+local function open(key, files)
+    local nodes, stamps, real = Lib.by_name(call('HGETALL', key)), {}, Context.now()
+    local time, last_real, adopted = unpack(read_numbers(nodes.clock))
+
+    nodes.clock = nil
+
+    for token, text in pairs(nodes) do
+        nodes[token] = parse(text)
+    end
+
+    for _, file in ipairs(files) do
+        stamps[file.token] = file.stamp
+    end
+
+    return { key = key, nodes = nodes, stamps = stamps, adopted = adopted or 0,
+             now = last_real and time + max(1, real - last_real) or real,
+             unseen = 0, foreign = 0, dropped = 0, has_doubt = false }
+end
+
+
+-- Records the caller's write.  Returns nothing if its token is no longer valid.  If
+-- Redis has lost more than a failover does, the token's file remains as evidence.
+local function renew(state, token, written)
+    local own, now = state.nodes[token], state.now
+
+    if own and (own.retired > 0 or written > own.issued + CACHED)
+        or not own and written > 0
+    then
+        return
+    end
+
+    if not own then
+        own = parse('')
+        own.joined = now
+    end
+
+    if written > own.written then
+        own.written, own.advanced = written, now
+    end
+
+    if written >= own.issued then
+        own.issued = max(now, written + 1)
+    end
+
+    own.called = now
+    state.nodes[token], state.stamps[token] = nil, nil
+
+    return own
+end
+
+
+-- Whether the directory has a node's writes.  A copy of the directory has those from
+-- before it was made, so a running node must have written since the caller joined.
+local function is_seen(state, own, node, stamp)
+    if state.now - node.advanced > STOPPED and stamp >= node.written then
+        return true
+    end
+
+    return node.written == 0 or stamp > own.joined and stamp >= node.written - CACHED
+end
+
+
+local function retire(state, token)
+    local node = state.nodes[token] or parse('')
+
+    node.retired, node.issued = state.now, max(node.issued, state.stamps[token] or 0)
+    state.nodes[token] = node
+    write(state.key, token, node)
+end
+
+
+local function drop(state, token)
+    retire(state, token)
+    state.dropped, state.adopted = state.dropped + 1, state.now
+end
+
+
+local function count_unseen(state, own, adopts)
+    for token, node in pairs(state.nodes) do
+        if node.retired == 0 and not is_seen(state, own, node, state.stamps[token] or 0)
+        then
+            if adopts and state.now - node.advanced > STOPPED then
+                drop(state, token)
+            else
+                state.unseen = state.unseen + 1
+            end
+        end
+    end
+end
+
+
+-- A file that is only a little ahead can come from a failover.  It is accepted once it
+-- has stopped.
+local function count_foreign(state, adopts)
+    for token, stamp in pairs(state.stamps) do
+        local lead = stamp - (state.nodes[token] and state.nodes[token].issued or 0)
+
+        if lead > CACHED and adopts then
+            drop(state, token)
+        elseif lead > CACHED then
+            state.foreign = state.foreign + 1
+        elseif lead > 0 and state.now - stamp < PROOF then
+            state.has_doubt = true
+        end
+    end
+end
+
+
+-- Returns the files to remove.  A record outlives its file, because either alone would
+-- look like a fault.  Only a writer retires others: its own token then stands for them.
+local function tidy(state, may_retire)
+    local files = {}
+
+    for token, node in pairs(state.nodes) do
+        if node.retired == 0 then
+            if may_retire and state.now - node.called > RETIRED then
+                retire(state, token)
+            end
+
+        elseif not state.stamps[token] then
+            if state.now - node.retired > PROOF then
+                call('HDEL', state.key, token)
+            end
+
+        elseif state.stamps[token] <= node.issued and #files < FILES_PER_CALL then
+            files[#files + 1] = token
+        end
+    end
+
+    return files
+end
+
+
+-- nodes_compare: renews the caller's token, and compares the others with its files.
+-- written is the last stamp that it has synced, or 0.  With adopt, it first retires
+-- the foreign tokens, and the unseen ones that have stopped.
+-- The reply's stamp is the one to write next, or 0 if the caller needs a new token.
+-- Cost: O(tokens).
+function Nodes.nodes_compare(key, args)
+    local state = open(key .. ':nodes:' .. args.directory, args.files)
+    local own, now = renew(state, args.token, args.written), state.now
+
+    if not own then
+        return { 0, 0, 0, 0, 0, 0 }
+    end
+
+    count_unseen(state, own, args.adopt)
+    count_foreign(state, args.adopt)
+
+    local is_sound = state.unseen + state.foreign == 0 and not state.has_doubt
+    local wait = min(args.keep, PROOF)
+
+    -- After an adoption, a deployment that is still running must have time to show.
+    local may_remove = is_sound and now - own.joined >= wait
+                       and now - state.adopted >= max(wait, STOPPED)
+
+    own.doubting = state.unseen == 0 and 0 or own.doubting > 0 and own.doubting or now
+    write(state.key, args.token, own)
+    call('HSET', state.key, 'clock', table.concat(
+        { Lib.text(now), Lib.text(Context.now()), Lib.text(state.adopted) }, ' '))
+
+    return Lib.extend({ own.issued, state.unseen, state.foreign, state.dropped,
+                        own.doubting > 0 and now - own.doubting >= UNSHARED and 1 or 0,
+                        may_remove and 1 or 0 },
+                      tidy(state, is_sound and own.written > 0))
+end
