@@ -499,7 +499,7 @@ return {
       reply = 'folders{ folder survivors }' },
     { name = 'nodes_compare', module = 'maintenance.nodes', flags = ALLOW_OOM,
       global = true,
-      args = [[directory:tag token:tag written:uint keep:uint adopt:flag
+      args = [[directory token written:uint keep:uint adopt:flag
                files{ token stamp:uint }0-1000]],
       reply = [[stamp:uint unseen:uint foreign:uint dropped:uint is_unshared:flag
                 may_remove:flag retired{ token }]] },

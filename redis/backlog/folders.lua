@@ -37,6 +37,11 @@ function Folders.released(root) return root .. ':br' end
 function Folders.closed(root)   return root .. ':bk' end
 
 
+-- A set of the folders whose records were lost.  Messages may refer to them for as
+-- long as the project has a queue of version 2.
+function Folders.unrecorded(root) return root .. ':bu' end
+
+
 -- Returns the folder that a field of root:bh describes, or nothing if the field
 -- is missing or damaged.
 function Folders.parse(name, text)

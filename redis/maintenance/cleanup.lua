@@ -98,6 +98,10 @@ local function check_queues(root, now)
             call('ZADD', key, Lib.text(now + TICK), queue_id)
         else
             call('ZREM', key, queue_id)
+
+            if call('EXISTS', key) == 0 then
+                call('UNLINK', Folders.unrecorded(root))
+            end
         end
     end
 end
@@ -146,6 +150,11 @@ local function check_folder(root, name, check, now)
         Report.damage('the record of backlog folder ' .. name .. ' is '
                       .. (text and 'damaged' or 'lost')
                       .. '; the folder stays on disk')
+
+        if call('EXISTS', Version.watched(root)) == 1 then
+            call('SADD', Folders.unrecorded(root), name)
+        end
+
         return text and now + INTERVAL
     end
 

@@ -5,8 +5,8 @@
 -- gets the next one.  So a file never has a later stamp than Redis has issued, unless
 -- another Redis issued it.  Stamps and times come from a clock that never goes back.
 --
--- The hash KEY:nodes:DIRECTORY has the field clock, "time real-time adopted", and a
--- field for each token, with these times:
+-- The hash ngxq:{ngxq:known}:nodes:DIRECTORY has the field clock, "time real-time
+-- adopted", and a field for each token, with these times:
 --
 -- joined     Its first call
 -- called     Its last call
@@ -205,7 +205,7 @@ end
 -- The reply's stamp is the one to write next, or 0 if the caller needs a new token.
 -- Cost: O(tokens).
 function Nodes.nodes_compare(key, args)
-    local state = open(key .. ':nodes:' .. args.directory, args.files)
+    local state = open('ngxq:{' .. key .. '}:nodes:' .. args.directory, args.files)
     local own, now = renew(state, args.token, args.written), state.now
 
     if not own then

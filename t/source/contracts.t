@@ -279,10 +279,10 @@ is_deeply([ undeclared_arguments('log.depth', 'f(args.group, args.gruop)') ],
 my $join = NgxQueues::Manifest::parse($sources{lua})->{push_join};
 
 for (
-    [[ 7, 0, -1, 1, 'w', 'root', 2 ], ''],
-    [[ 7, 0, -1, 1, 'w', 'root' ],    'active is missing'],
-    [[ 7, 0, -1, 2, 'w' ],            'worker is missing'],
-    [[ 7, -1, 0, 0 ],                 'more is not flag: "-1"'],
+    [[ 7, 0, -1, 0, 1, 'w', 'root', 2 ], ''],
+    [[ 7, 0, -1, 0, 1, 'w', 'root' ],    'active is missing'],
+    [[ 7, 0, -1, 0, 2, 'w' ],            'worker is missing'],
+    [[ 7, -1, 0, 0, 0 ],                 'more is not flag: "-1"'],
 ) {
     my ($reply, $problem) = @$_;
 

@@ -311,7 +311,6 @@ ngx_queues_push_job_unreadable(ngx_queues_push_job_t *job)
 
     if (job->failures >= NGX_QUEUES_PUSH_UNREADABLE_CLAIMS && !job->broken) {
         job->broken = 1;
-        job->unreadable = 1;
 
         ngx_queues_push_decline(job);
     }

@@ -11,6 +11,11 @@
 #include "../../store/backlog/ngx_queues_store_faults.h"
 
 
+/* declined for no obstacle in its settings */
+#define ngx_queues_push_job_is_unreadable(job)                                \
+    ((job)->broken && (job)->config->obstacle == NULL)
+
+
 #pragma GCC visibility push(hidden)
 
 

@@ -195,7 +195,6 @@ struct ngx_queues_push_job_s {
     unsigned                      slow:1;      /* its last attempt hung */
     unsigned                      answers:1;   /* its last attempt had one */
     unsigned                      broken:1;    /* no request can be made */
-    unsigned                      unreadable:1; /* declined for its files */
     unsigned                      dropped:1;   /* freed with its claim */
 };
 

@@ -235,7 +235,6 @@ ngx_queues_push_job_configure(ngx_queues_push_job_t *job,
     ngx_queues_push_job_window(job, ngx_min(job->window,
                                             config->concurrency));
     job->broken = !config->ready;
-    job->unreadable = 0;
 
     if (config->obstacle) {
         ngx_queues_push_job_stall(job);
@@ -289,7 +288,7 @@ ngx_queues_push_job_timer_handler(ngx_event_t *ev)
 
         ngx_queues_push_job_probe(job);
 
-    } else if (job->unreadable) {
+    } else if (ngx_queues_push_job_is_unreadable(job)) {
         ngx_queues_push_job_readopt(job);
     }
 

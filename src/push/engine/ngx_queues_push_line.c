@@ -6,7 +6,7 @@
  * that is known share a half of them.  Some are left to those who have none.
  */
 
-#include "ngx_queues_push_engine.h"
+#include "ngx_queues_push_ability.h"
 
 
 #define NGX_QUEUES_PUSH_CLAIMS   64      /* at once, of a worker */
@@ -283,7 +283,9 @@ ngx_queues_push_job_wake(ngx_queues_push_job_t *job)
         return;
     }
 
-    if (job->timer.timer_set && !job->paused && !job->unreadable) {
+    if (job->timer.timer_set && !job->paused
+        && !ngx_queues_push_job_is_unreadable(job))
+    {
         ngx_del_timer(&job->timer);
     }
 

@@ -34,7 +34,7 @@ sub check {
     my $known = qr/known(?::23829)?/;
     my $registry = qr/projects|\{ngxq:projects\}:t/;
 
-    for my $key (grep { !/^ngxq:(?:$registry|$known|\{ngxq:$known\}:x)\z/ }
+    for my $key (grep { !/^ngxq:(?:$registry|$known|\{ngxq:$known\}:(?:x|nodes:\w+))\z/ }
                  _scan($redis, 'ngxq:*'))
     {
         my ($root) = $key =~ /^(ngxq:\{[^}]*\})/;

@@ -137,7 +137,7 @@ sub project {
     my ($redis, $root, $queues, $known) = @_;
     my %first = map { $_ => 1 } _problems($redis, $root, $queues);
 
-    $known->{"$root:$_"} = 1 for qw(bh bt br bq);
+    $known->{"$root:$_"} = 1 for qw(bh bt br bq bk bu);
 
     return if !%first;
     return map { "$root: $_" } grep { $first{$_} } _problems($redis, $root, $queues);
