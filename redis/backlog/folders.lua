@@ -147,6 +147,8 @@ end
 -- Closes a folder to sends, and has a node delete all files but these after keep=.
 -- Returns false if a queue may still write to it, and should not be stopped.
 function Folders.close(root, folder, names, now)
+    table.sort(names)
+
     local key, text = Folders.records(root), ',' .. table.concat(names, ',')
     local owner_id = call('HGET', key, 'o:' .. folder.name)
 

@@ -20,16 +20,20 @@ local max = math.max
 local MAX_SURVIVORS = 100
 local FEW = 10                  -- survivors, with which no search is repeated
 local MAX_FIFO = 50000          -- messages of a FIFO holder, which are all read
+local MESSAGE_COST = 1000       -- in bytes of a call's budget, besides its own
 local PAGE = 10                 -- messages
 local QUIET = 10000             -- ms since the folder's record last changed
+local NAME_LENGTH = 16
 local NEVER = 9e13
 
 
 local function add_name(search, folder, text)
     local _, last = find(text, '/' .. folder.name .. '/', 1, true)
 
+    Context.spend(MESSAGE_COST + #text)
+
     if last then
-        search.names[match(text, '^%x*', last + 1)] = true
+        search.names[match(string.sub(text, last + 1, last + NAME_LENGTH), '^%x*')] = true
     end
 end
 
@@ -40,7 +44,6 @@ local function read_fifo(search, folder, queue)
     local page = call('HSCAN', queue.u, search.cursor or '0', 'COUNT', PAGE)
 
     for index = 2, #page[2], 2 do
-        Context.spend(#page[2][index])
         add_name(search, folder, page[2][index])
     end
 
@@ -56,7 +59,6 @@ local function read_standard(search, folder, queue, holder)
                          Lib.text(holder.last), 'COUNT', PAGE)
 
     for _, entry in ipairs(entries) do
-        Context.spend(#entry[2][2])
         add_name(search, folder, entry[2][2])
     end
 
@@ -76,8 +78,6 @@ local function list_names(search)
     for name in pairs(search.names) do
         names[#names + 1] = name
     end
-
-    table.sort(names)
 
     return names
 end
@@ -146,7 +146,7 @@ function Survivors.step(root, folder, has_lost_holder, now)
     end
 
     if not is_quiet(folder, now) then
-        again = now + QUIET
+        search, again = { due = 0 }, now + QUIET
 
     else
         if not search.record then

@@ -8,7 +8,7 @@
 -- The hash ngxq:{ngxq:known}:nodes:DIRECTORY has the field clock, "time real-time
 -- adopted", and a field for each token, with these times:
 --
--- joined     Its first call
+-- joined     Its first call, or the first after Redis had lost some
 -- called     Its last call
 -- issued     The last stamp that it was given
 -- written    The last stamp that it has synced, or 0
@@ -18,7 +18,7 @@
 
 local Nodes = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local call, max, min = redis.call, math.max, math.min
+local call, abs, max, min = redis.call, math.abs, math.max, math.min
 
 -- all in ms
 local STOPPED = 15000           -- without a write: three renewals
@@ -81,8 +81,9 @@ local function open(key, files)
     end
 
     return { key = key, nodes = nodes, stamps = stamps, adopted = adopted or 0,
+             last_call = time or 0,
              now = last_real and time + max(1, real - last_real) or real,
-             unseen = 0, foreign = 0, dropped = 0, has_doubt = false }
+             unseen = 0, lagging = 0, foreign = 0, dropped = 0, has_doubt = false }
 end
 
 
@@ -92,13 +93,14 @@ local function renew(state, token, written)
     local own, now = state.nodes[token], state.now
 
     if own and (own.retired > 0 or written > own.issued + CACHED)
-        or not own and written > 0
+        or not own and written > 0 and abs(written - state.last_call) > CACHED
     then
         return
     end
 
-    if not own then
-        own = parse('')
+    -- A new node, or a Redis that has lost writes, needs a new proof.
+    if not own or written > own.issued then
+        own = own or parse('')
         own.joined = now
     end
 
@@ -143,15 +145,20 @@ local function drop(state, token)
 end
 
 
+-- A lagging file can be cached, which is no fault.  But it can also be in a copy that
+-- has just been mounted, so no message may count as lost.
 local function count_unseen(state, own, adopts)
     for token, node in pairs(state.nodes) do
-        if node.retired == 0 and not is_seen(state, own, node, state.stamps[token] or 0)
-        then
-            if adopts and state.now - node.advanced > STOPPED then
-                drop(state, token)
-            else
-                state.unseen = state.unseen + 1
+        local stamp = state.stamps[token] or 0
+
+        if node.retired > 0 or is_seen(state, own, node, stamp) then
+            if node.retired == 0 and stamp < node.written - STOPPED then
+                state.lagging = state.lagging + 1
             end
+        elseif adopts and state.now - node.advanced > STOPPED then
+            drop(state, token)
+        else
+            state.unseen = state.unseen + 1
         end
     end
 end
@@ -227,7 +234,8 @@ function Nodes.nodes_compare(key, args)
     call('HSET', state.key, 'clock', table.concat(
         { Lib.text(now), Lib.text(Context.now()), Lib.text(state.adopted) }, ' '))
 
-    return Lib.extend({ own.issued, state.unseen, state.foreign, state.dropped,
+    return Lib.extend({ own.issued, state.unseen + state.lagging, state.foreign,
+                        state.dropped,
                         own.doubting > 0 and now - own.doubting >= UNSHARED and 1 or 0,
                         may_remove and 1 or 0 },
                       tidy(state, is_sound and own.written > 0))

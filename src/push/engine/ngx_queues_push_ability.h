@@ -13,7 +13,7 @@
 
 /* declined for no obstacle in its settings */
 #define ngx_queues_push_job_is_unreadable(job)                                \
-    ((job)->broken && (job)->config->obstacle == NULL)
+    ((job)->broken && (job)->config->ready && (job)->config->obstacle == NULL)
 
 
 #pragma GCC visibility push(hidden)

@@ -272,7 +272,7 @@ ngx_queues_files_hangs(const ngx_queues_files_task_t *task)
             break;
         }
 
-        if (other->kind == task->kind
+        if ((other->kind == task->kind || task->kind == NGX_QUEUES_FILES_REREAD)
             && ngx_strcmp(other->path, task->path) == 0)
         {
             return 1;

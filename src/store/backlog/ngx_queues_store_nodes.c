@@ -18,6 +18,7 @@ typedef struct {
     void                        *data;
     ngx_atomic_uint_t            token;
     uint64_t                     writing;   /* the stamp; 0: none */
+    uint64_t                     previous;  /* the last one that was written */
     ngx_uint_t                   calls;
 } ngx_queues_nodes_round_t;
 
@@ -160,6 +161,17 @@ ngx_queues_nodes_fail(ngx_queues_nodes_round_t *round, const char *problem)
 
 
 static void
+ngx_queues_nodes_repeat(ngx_queues_nodes_round_t *round)
+{
+    if (++round->calls == NGX_QUEUES_NODES_CALLS
+        || ngx_queues_nodes_begin(round) != NGX_OK)
+    {
+        ngx_queues_nodes_fail(round, "this node could not write its token");
+    }
+}
+
+
+static void
 ngx_queues_nodes_report(const ngx_queues_nodes_verdict_t *verdict)
 {
     ngx_str_t *path = &ngx_queues_conf_backlog_path()->name;
@@ -236,12 +248,7 @@ ngx_queues_nodes_replied(void *data, ngx_queues_store_result_t *result)
                         && !volume->written);
 
     if (is_unfinished) {
-        if (++round->calls == NGX_QUEUES_NODES_CALLS
-            || ngx_queues_nodes_begin(round) != NGX_OK)
-        {
-            ngx_queues_nodes_fail(round, "this node could not write its token");
-        }
-
+        ngx_queues_nodes_repeat(round);
         return;
     }
 
@@ -261,6 +268,7 @@ ngx_queues_nodes_listed(void *data, ngx_queues_file_t *result, ngx_uint_t n)
     ngx_queues_tokens_listing_t *listing = (void *) result->body.data;
 
     u_char                   name[NGX_QUEUES_TOKEN_LEN + 1];
+    uint64_t                 own_stamp;
     ngx_uint_t               i;
     ngx_queues_nodes_args_t  args;
 
@@ -276,13 +284,29 @@ ngx_queues_nodes_listed(void *data, ngx_queues_file_t *result, ngx_uint_t n)
         return;
     }
 
+    ngx_queues_nodes_print_token(name, round->token);
+
+    /* a listing that is cut off proves nothing about this node's file */
+
+    own_stamp = listing->n < NGX_QUEUES_TOKENS_LISTED ? 0 : round->previous;
+
     for (i = 0; i < listing->n; i++) {
         files[i].token = (ngx_str_t) { NGX_QUEUES_TOKEN_LEN,
                                        listing->tokens[i].name };
         files[i].stamp = listing->tokens[i].stamp;
+
+        if (ngx_strcmp(listing->tokens[i].name, name) == 0) {
+            own_stamp = files[i].stamp;
+        }
     }
 
-    ngx_queues_nodes_print_token(name, round->token);
+    /* the old token then counts as that of a stopped node */
+
+    if (ngx_queues_token_is_stale(own_stamp, round->previous)) {
+        ngx_queues_nodes_replace_token(round->token);
+        ngx_queues_nodes_repeat(round);
+        return;
+    }
 
     args.directory = *ngx_queues_files_directory_id();
     args.token = (ngx_str_t) { NGX_QUEUES_TOKEN_LEN, name };
@@ -337,6 +361,7 @@ ngx_queues_nodes_begin(ngx_queues_nodes_round_t *round)
     ngx_queues_nodes_join();
 
     round->token = volume->token;
+    round->previous = volume->written;
     round->writing = round->action == NGX_QUEUES_NODES_RENEW ? volume->issued : 0;
 
     if (round->writing == 0) {
@@ -346,7 +371,7 @@ ngx_queues_nodes_begin(ngx_queues_nodes_round_t *round)
     ngx_queues_nodes_print_token(renewal->own.name, round->token);
 
     renewal->own.stamp = round->writing;
-    renewal->is_new = !volume->written;
+    renewal->previous = round->previous;
 
     return ngx_queues_files_submit(NGX_QUEUES_FILES_TOKEN,
                                    NGX_QUEUES_TOKENS_FOLDER,

@@ -19,14 +19,60 @@ ngx_queues_token_is_name(const u_char *name)
 }
 
 
+/* A file that is gone, or has no stamp yet, has the stamp 0. */
+
 static ngx_int_t
-ngx_queues_token_write(ngx_fd_t folder, const ngx_queues_token_t *token)
+ngx_queues_token_read(ngx_fd_t folder, ngx_queues_token_t *token)
 {
-    u_char    line[NGX_QUEUES_TOKEN_DIGITS + 1];
+    char      text[NGX_QUEUES_TOKEN_DIGITS + 1];
+    ssize_t   n;
     ngx_fd_t  fd;
 
+    token->stamp = 0;
+
+    fd = openat(folder, (char *) token->name, O_RDONLY|NGX_QUEUES_TOKEN_OPEN);
+    if (fd == -1) {
+        return (ngx_errno == NGX_ENOENT || ngx_errno == ESTALE) ? NGX_OK
+                                                                : NGX_ERROR;
+    }
+
+    n = read(fd, text, NGX_QUEUES_TOKEN_DIGITS);
+    ngx_queues_files_close(fd);
+
+    if (n == NGX_QUEUES_TOKEN_DIGITS) {
+        text[n] = '\0';
+        token->stamp = strtoull(text, NULL, 10);
+    }
+
+    return n == -1 ? NGX_ERROR : NGX_OK;
+}
+
+
+/*
+ * A stale file stays as it is, as evidence.  Nor may a write that has hung bring
+ * back a retired one, which would look like another deployment's.
+ */
+
+static ngx_int_t
+ngx_queues_token_write(ngx_fd_t folder, const ngx_queues_token_t *token,
+    uint64_t previous)
+{
+    u_char              line[NGX_QUEUES_TOKEN_DIGITS + 1];
+    ngx_fd_t            fd;
+    ngx_queues_token_t  found;
+
+    found = *token;
+
+    if (ngx_queues_token_read(folder, &found) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_token_is_stale(found.stamp, previous)) {
+        return NGX_OK;
+    }
+
     fd = openat(folder, (char *) token->name,
-                O_WRONLY|O_CREAT|NGX_QUEUES_TOKEN_OPEN, 0600);
+                O_WRONLY|NGX_QUEUES_TOKEN_OPEN|(previous ? 0 : O_CREAT), 0600);
     if (fd == -1) {
         return NGX_ERROR;
     }
@@ -80,8 +126,8 @@ ngx_queues_tokens_renew(ngx_queues_files_task_t *task, ngx_fd_t directory)
         (void) unlinkat(folder, (char *) renewal->retired[i].name, 0);
     }
 
-    if (ngx_queues_token_write(folder, &renewal->own) != NGX_OK
-        || (renewal->is_new
+    if (ngx_queues_token_write(folder, &renewal->own, renewal->previous) != NGX_OK
+        || (renewal->previous == 0
             && (ngx_queues_files_sync_entries(folder) != NGX_OK
                 || ngx_queues_files_sync_entries(directory) != NGX_OK)))
     {
@@ -89,35 +135,6 @@ ngx_queues_tokens_renew(ngx_queues_files_task_t *task, ngx_fd_t directory)
     }
 
     ngx_queues_files_close(folder);
-}
-
-
-/* A file that is gone, or has no stamp yet, has the stamp 0. */
-
-static ngx_int_t
-ngx_queues_token_read(ngx_fd_t folder, ngx_queues_token_t *token)
-{
-    char      text[NGX_QUEUES_TOKEN_DIGITS + 1];
-    ssize_t   n;
-    ngx_fd_t  fd;
-
-    token->stamp = 0;
-
-    fd = openat(folder, (char *) token->name, O_RDONLY|NGX_QUEUES_TOKEN_OPEN);
-    if (fd == -1) {
-        return (ngx_errno == NGX_ENOENT || ngx_errno == ESTALE) ? NGX_OK
-                                                                : NGX_ERROR;
-    }
-
-    n = read(fd, text, NGX_QUEUES_TOKEN_DIGITS);
-    ngx_queues_files_close(fd);
-
-    if (n == NGX_QUEUES_TOKEN_DIGITS) {
-        text[n] = '\0';
-        token->stamp = strtoull(text, NULL, 10);
-    }
-
-    return n == -1 ? NGX_ERROR : NGX_OK;
 }
 
 

@@ -15,6 +15,13 @@
 #define NGX_QUEUES_TOKENS_LISTED   1000
 #define NGX_QUEUES_TOKENS_REMOVED  20      /* as in nodes_compare */
 
+/* ms by which a slow write can set a file's stamp back */
+#define NGX_QUEUES_TOKEN_OVERTAKEN  15000
+
+/* The token was retired, or the directory has been replaced by an older copy. */
+#define ngx_queues_token_is_stale(stamp, previous)                            \
+    ((stamp) + NGX_QUEUES_TOKEN_OVERTAKEN < (previous))
+
 
 typedef struct {
     u_char              name[NGX_QUEUES_TOKEN_LEN + 1];
@@ -24,7 +31,7 @@ typedef struct {
 
 typedef struct {
     ngx_queues_token_t  own;
-    ngx_flag_t          is_new;
+    uint64_t            previous;   /* the stamp of its last write; 0: none */
     ngx_uint_t          nretired;
     ngx_queues_token_t  retired[NGX_QUEUES_TOKENS_REMOVED];
 } ngx_queues_tokens_renewal_t;
