@@ -8,6 +8,7 @@ use warnings;
 use Errno 'EIO';
 use Test::More;
 
+use NgxQueues::Backlog qw/adopt backlog_findings tokens/;
 use NgxQueues::Disk;
 use NgxQueues::Messages qw/consume_all dead_letter_all queue_pair/;
 use NgxQueues::Process 'temp_dir';
@@ -69,6 +70,8 @@ $redis->start;
 wait_for { $dead->get->{status} == 200 };
 is_deeply([ map { $_->{body} } consume_all($dead) ], \@BODIES,
           'a restored backup has its messages');
+ok((wait_for { backlog_findings($server) eq 'backlog_foreign' }), 'and is reported');
+adopt($server, $dir);
 
 $server->client->delete($_->path) for $queue, $dead;
 $server->quit;
@@ -82,9 +85,15 @@ $redis->advance(600);
 $redis->command('SET', "$ROOT:a", 'other 0', 'EX', 86_400);
 $redis->command('DEL', 'ngxq:projects');
 
+my %tokens = tokens($dir);
+
 $disk->fail(unlink => 'o/p/*', EIO);
 $server->configure(http => $path);
 $disk->run(sub { $server->start });
+
+# A node that has started must have compared the tokens for two minutes.
+wait_for { grep { !$tokens{$_} } keys %{ { tokens($dir) } } };
+advance(120, $server);
 wait_for { $server->error_log =~ /Input\/output error/ };
 is(files() . ' ' . released(), '3 1', 'a folder that cannot be removed stays known');
 

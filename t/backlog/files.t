@@ -82,7 +82,7 @@ sub errors {
 
 sub changes {
     return [ map { s{^(\w+ \w+/\w+)/\w+}{$1/FOLDER}r =~ s/\w{16}\z/FILE/r }
-             grep { /^(?:mkdir|write|fsync|unlink) / }
+             grep { /^(?:mkdir|write|fsync|unlink) / && !/ nodes\.d/ }
              map { $_->{text} } $disk->calls ];
 }
 
@@ -121,7 +121,14 @@ subtest 'a file and its directories are synced' => sub {
 
     $disk->forget;
     $queue->send($body, $body);
-    is_deeply(changes(), [ @parents, @file, @file, 'fsync o/p/FOLDER' ],
+    like(join("\n", map { $_->{text} } $disk->calls(all => 1)),
+         qr{^fsync nodes\.d/\w+\n.*^fsync nodes\.d\n.*^mkdir o\n}ms,
+         'the node syncs its token first');
+
+    my $changes = changes();
+
+    shift @$changes if $changes->[0] eq 'fsync .';      # the token's
+    is_deeply($changes, [ @parents, @file, @file, 'fsync o/p/FOLDER' ],
               'a batch syncs its folder once, after its files');
 
     reload();
@@ -188,7 +195,9 @@ subtest 'the id is not that of the project' => sub {
 
     queue('o/other')->send($body);
 
-    falls_back(queue('o/other'), qr{/o/other\b.*with another id},
+    # Maintenance reports the same of every project that has files.
+
+    falls_back(queue('o/other'), qr{/o/other\b.*with another id|^project .* another id},
                sub { spurt("$dir/id", "0123abcd\n"); reload() },
                sub { spurt("$dir/id", $id); reload() });
 };

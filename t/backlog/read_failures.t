@@ -134,17 +134,20 @@ sub check_read_error {
 
     advance($queue, 21);
     @messages = take($queue);
-    is(labels(@messages) . ' ' . receives(@messages), 'a1 2',
-       'for 30 seconds, and the receive counts');
+    is(labels(@messages) . ' ' . receives(@messages), 'a1 1',
+       'for 30 seconds, and the receive does not count');
 
-    advance($queue, 31);
-    take($queue);
+    for (1, 2) {
+        advance($queue, 31);
+        take($queue);
+    }
+
     $queue->repair('c1');
-    @messages = $dead->peek;
+    advance($queue, 31);
+    @messages = take($queue);
 
-    is(labels(@messages), 'c1', 'after the last receive, it is a dead letter');
-    like($messages[0]{attributes}{'ezgh.deadLetterReason'}, qr/^body_unreadable: /,
-         'with that reason');
+    is(labels(@messages) . ' ' . receives(@messages) . ', ' . $dead->counts, 'c1 1, 0 0 0',
+       'more errors than maxReceiveCount make no dead letter');
 
     return;
 }
@@ -230,7 +233,7 @@ subtest 'a FIFO group keeps its order' => sub {
     advance($queue, 31);
     @messages = take($queue);
 
-    is(labels(@messages) . ' ' . receives(@messages), 'b1 b2 2 1',
+    is(labels(@messages) . ' ' . receives(@messages), 'b1 b2 1 1',
        'the other group resumes with its hidden message');
 
     $queue = queue('.fifo')->add(qw/a1 a2/)->lose('a1');
@@ -239,6 +242,35 @@ subtest 'a FIFO group keeps its order' => sub {
        'without a dead-letter queue, a lost message blocks its group');
     $queue->client->delete($queue->path('/messages/' . $queue->id('a1')));
     is(labels(take($queue)), 'a2', 'until it is deleted');
+};
+
+subtest 'lost messages leave the others their turns' => sub {
+    my @lost = map { "a$_" } 1 .. 300;
+    my $queue = queue('', visibilityTimeoutSeconds => 30)->add(@lost)->lose(@lost);
+    my %consumers = (poll => sub { $queue->receive },
+                     sqs => sub { $sqs->receive(QueueUrl => $queue->name) });
+    my $tried = sub { return $queue->message('a300')->{receiveCount} };
+
+    for my $label (sort keys %consumers) {
+        my $before = $tried->();
+        my @messages;
+
+        advance($queue, 121);
+        $queue->add($label);
+        wait_for { @messages = $consumers{$label}->() } 60;
+
+        is(labels(@messages) . ' ' . ($tried->() - $before), "$label 1",
+           "$label: one pass over 300 reaches the intact message");
+        $queue->client->delete($queue->path('/messages/' . $queue->id($label)));
+    }
+
+    advance($queue, 60);
+    is($queue->counts, '0 300 0', 'they stay hidden for longer after each receive');
+
+    $queue = queue('', maxInFlightPerGroup => 2);
+    $queue->add({ groupId => 'g' }, qw/a1 a2 a3 a4 a5/)->lose(qw/a1 a2/);
+
+    is(labels(take($queue)), 'a3 a4', 'they take no slot of their group');
 };
 
 subtest 'merged receives fail separately' => sub {

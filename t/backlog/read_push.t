@@ -116,9 +116,22 @@ for my $suffix ('', '.fifo') {
         ok($subscription->done, 'run-now delivers it');
 
         is(join(' ', map { labels($_) . "/$_->{receiveCount}" } delivered($subscription)),
-           $suffix ? 'a1/2 a2/1' : 'a2/1 a1/2', 'only a FIFO group has waited');
+           $suffix ? 'a1/1 a2/1' : 'a2/1 a1/1', 'only a FIFO group has waited');
     };
 }
+
+subtest 'lost messages without a dead-letter queue' => sub {
+    my @lost = map { "a$_" } 1 .. 100;
+    my $queue = queue('', maxInFlightPerGroup => 2);
+
+    $queue->add({ groupId => 'g' }, @lost, 'b1')->lose(@lost);
+
+    my $subscription = $push->subscribe(queue => $queue, batchSize => 1,
+                                        maxConcurrency => 1);
+
+    $subscription->wait(1);
+    is(labels(delivered($subscription)), 'b1', 'do not stop the subscription or a group');
+};
 
 subtest 'a missing directory' => sub {
     my $calls = NgxQueues::Calls->new($push->server->redis);
@@ -149,6 +162,8 @@ subtest 'a missing directory' => sub {
                     $calls->seen('push_claim');
 
         cmp_ok($times[2] - $times[0], '>', 0.2, 'claims back off');
+        ok((wait_for { grep { $_->{args}[0] eq $id } $calls->seen('push_decline') }),
+           'the only node declines it');
     }
 
     rename "$dir/id.saved", "$dir/id" or die "rename: $!\n";

@@ -53,7 +53,7 @@ sub subscribe {
         201)->{subscription};
 }
 
-subtest 'an error counts as a receive only if it is the file\'s own' => sub {
+subtest 'an error hides a message only if it is the file\'s own' => sub {
     my $queue = queue(name => 'errors')->add('a1');
     my $file = substr $queue->file('a1'), 1 + length $disk->dir;
 
@@ -68,7 +68,7 @@ subtest 'an error counts as a receive only if it is the file\'s own' => sub {
 
     is(received($queue->receive) . $queue->counts, '0 1 0', 'an unreadable file is hidden');
     $disk->release;
-    is($queue->message('a1')->{receiveCount}, 1, 'and only that receive has counted');
+    is($queue->message('a1')->{receiveCount}, 0, 'and no receive has counted');
 };
 
 subtest 'other requests overtake it' => sub {

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# Removals stay within the backlog directory, and leave no rejected file.
+# Removals stay within the backlog directory, and leave no rejected or consumed file.
 
 use strict;
 use warnings;
@@ -10,6 +10,7 @@ use Test::More;
 
 use NgxQueues::Disk;
 use NgxQueues::Findings 'findings';
+use NgxQueues::Messages qw/consume_all queue_pair/;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::Stored qw/files forms/;
@@ -99,6 +100,31 @@ unlink $link;
 advance(20, 'o/folder');
 
 ok((wait_for { finding() eq '' }), 'a missing folder counts as removed');
+
+subtest 'one dead letter in 500 messages' => sub {
+    my ($queue, $dead) = queue_pair($server, 'standard', project => 'o/dead');
+    my @bodies = map { "$_ $body" } 1 .. 1500;
+
+    $queue->send(@bodies);
+
+    while (my ($first, @others) = $queue->receive(maxMessages => 10)) {
+        my $fails = ($first->{body} =~ s/ .*//r) % 500 == 1;
+
+        $queue->dead_letter('failed', $first) if $fails;
+        $queue->ack($fails ? () : $first, @others);
+    }
+
+    wait_for {
+        advance(310, 'o/dead');
+        wait_at_most { files("$dir/o/dead") <= 3 } 2;
+    } 40;
+
+    is(scalar files("$dir/o/dead"), 3, 'only their files remain');
+    is($dead->get->{json}{counts}{approximateDiskBytes}, 3 * 4096, 'and count');
+    is_deeply([ map { $_->{body} } consume_all($dead) ], [ @bodies[ 0, 500, 1000 ] ],
+              'they are intact');
+};
+
 is_deeply([ grep { $_->{thread} eq 'main' && $_->{pid} != $server->pid }
             $disk->calls ], [], 'the main thread of the worker did no I/O');
 

@@ -123,10 +123,11 @@ fuzz_join(ngx_queues_store_joined_t *reply)
     fuzz_assert(reply->since == fuzz_unsigned(&elt[0])
                 && reply->more == (fuzz_unsigned(&elt[1]) != 0)
                 && reply->next_expiry == elt[2].integer
-                && reply->workers.nelts == fuzz_unsigned(&elt[3]));
-    fuzz_assert(fuzz_call.reply->nelts == 4 + reply->workers.nelts
+                && reply->impaired == (fuzz_unsigned(&elt[3]) != 0)
+                && reply->workers.nelts == fuzz_unsigned(&elt[4]));
+    fuzz_assert(fuzz_call.reply->nelts == 5 + reply->workers.nelts
                                           + 2 * reply->projects.nelts);
-    elt += 4;
+    elt += 5;
 
     for (i = 0; i < reply->workers.nelts; i++) {
         fuzz_assert(fuzz_same(&workers[i], &elt++->str));
@@ -491,7 +492,7 @@ fuzz_subscription(u_char *operation)
 static ngx_int_t
 fuzz_start(u_char *operation)
 {
-    ngx_queues_store_join_t   join = { fuzz_ref, INT64_MAX, 100 };
+    ngx_queues_store_join_t   join = { fuzz_ref, INT64_MAX, 100, 1 };
     ngx_queues_store_sync_t   sync = { .worker = fuzz_ref, .wanted = 100 };
     ngx_queues_store_claim_t  claim = {
         .id = fuzz_id, .worker = fuzz_ref, .fencing_token = INT64_MAX,

@@ -256,7 +256,10 @@ faccessat(int fd, const char *name, int mode, int flags)
 }
 
 
-/* The rule's number is the free space in MiB (default: 1 TiB). */
+/*
+ * The rule's number is the free space in MiB (default: 1 TiB).  That of the rule
+ * "inodes" is how many of 1,024 are free (default: no limit).
+ */
 
 int
 fstatvfs64(int fd, struct statvfs64 *fs)
@@ -269,6 +272,8 @@ fstatvfs64(int fd, struct statvfs64 *fs)
 
     fs->f_frsize = 1024UL * 1024;
     fs->f_bavail = rule ? rule : 1024L * 1024;
+    fs->f_favail = find_rule("inodes", ".");
+    fs->f_files = fs->f_favail ? 1024 : 0;
 
     return 0;
 }

@@ -106,7 +106,7 @@ scenario 'retention of new messages' => sub {
 };
 
 scenario 'push membership' => sub {
-    my $members = sub { my $reply = members('push_join', 'live+', 0, 10); $reply->[3] };
+    my $members = sub { my $reply = members('push_join', 'live+', 0, 10); $reply->[4] };
 
     members('push_join', 'dead+', 0, 10);
     $clock->set(0);

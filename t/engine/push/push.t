@@ -373,7 +373,7 @@ sub join_ {
     my $reply = members('push_join', @_);
     die "push_join: $reply\n" unless ref $reply eq 'ARRAY';
 
-    my ($since, $more, $next, $n, @rest) = @$reply;
+    my ($since, $more, $next, undef, $n, @rest) = @$reply;
     my @names = splice @rest, 0, $n;
 
     return { since => $since, more => $more, next => $next,
@@ -521,7 +521,7 @@ subtest 'memory' => sub {
     is(f('subscription_state', "q$k[0]", 'p')->[0], 2, 'pause');
     is(f('subscription_state', "q$k[0]", 'a')->[0], 3, 'resume');
     is(sync_('w', 9)->{numbers}, '3 3 0 0', 'sync');
-    is(members('push_join', 'w', 0, 1)->[3], 1, 'join');
+    is(members('push_join', 'w', 0, 1)->[4], 1, 'join');
     is(members('push_note', 'x', 1), 1, 'note');
     is(f('subscription_delete', "q$k[0]"), 2, 'delete');
     is(text(f('queue_delete', 'q' . of($k[1], 'q'))), '1 1', 'with a queue');

@@ -110,7 +110,8 @@ for_each_kind 'the life of a folder' => sub {
     is(remove_folders(3600), '', 'it stays for keep');
     advance(10);
     is_deeply(f('folders_remove', 'ffffffff', 0), [], 'another directory gets none');
-    is_deeply(f('folders_remove', $DIRECTORY, 3600_000), [$folder], 'then it is due');
+    is_deeply(f('folders_remove', $DIRECTORY, 3600_000), [ $folder, '' ],
+              'then it is due');
     is(remove_folders(3600), '', 'one node at a time removes it');
     advance(15);
     is(remove_folders(3600), $folder, 'a failed removal is repeated');
@@ -201,6 +202,104 @@ for_each_kind 'purge, deletion and expiry' => sub {
     pass_time(10);
     is(remove_folders(0), $next, 'cleanup continues without queues');
     is(tend(), '1 -1', 'and then maintenance ends');
+};
+
+# Receives all messages, and acknowledges all but every nth.
+sub fail_every {
+    my ($queue, $nth, $count) = @_;
+
+    for (1 .. $count / $nth) {
+        for (my $left = $nth - 1; $left > 0; $left -= 100) {
+            consume($queue, $left < 100 ? $left : 100);
+        }
+
+        receive($queue, 1);
+        advance(31);
+        tend();
+    }
+
+    return;
+}
+
+sub survivors {
+    remove_folders($_[0] // 0, \my %survivors);
+
+    return join ' ', map { scalar @$_ } @survivors{ sort keys %survivors };
+}
+
+for_each_kind 'a few dead letters keep only their files' => sub {
+    my ($kind, @group) = @_;
+    my $dead = create('dead', kind => $kind);
+    my $queue = create('q', kind => $kind, dlq => $dead, mrc => 1);
+    my $folder;
+
+    $folder = put_reference($queue, @group) for 1 .. 500;
+    fail_every($queue, 250, 500);
+    pass_time(30);
+
+    is(counts($dead) . ', ' . survivors(3600), '2 0 0, ', 'the others stay for keep');
+    is(record_files($queue, $folder, 1), 0, 'the folder is closed');
+    advance(3600);
+    is(survivors(3600), 2, 'then a node removes them');
+    is(count_of($dead)->{disk_bytes}, 2 * 4096, 'and they no longer count');
+    isnt(scalar put_reference($queue, @group), $folder, 'sends use another folder');
+    sound('the survivors are the dead letters');
+
+    consume($dead, 2);
+    pass_time(15);
+    is(remove_folders(0), $folder, 'the folder goes with the last of them');
+};
+
+scenario 'delayed messages survive' => sub {
+    my $queue = create('q');
+
+    put_reference($queue, delay => $_ % 10 ? 0 : 86_400) for 1 .. 150;
+    consume($queue, 100) for 1, 2;
+    pass_time(30);
+    is(survivors(), 15, 'in their own queue');
+};
+
+scenario 'an archive that holds everything' => sub {
+    my ($queue, $archive) = map { create($_) } qw(q archive);
+    my $folder;
+
+    for (1 .. 40) {
+        $folder = put_reference($queue, copy => $archive);
+    }
+
+    consume($queue, 100);
+    pass_time(60);
+    is(survivors() . held(), $folder, 'keeps every file');
+    is((open_folder($queue))[0], $folder, 'and the folder open');
+};
+
+for_each_kind 'a redrive during the search' => sub {
+    my ($kind, @group) = @_;
+    my ($first, $second, $queue) = map { create($_, kind => $kind) } qw(a b q);
+    my $large = 'x' x 200_000;
+    my $folder;
+
+    $folder = put_reference($queue, @group) for 1 .. 20;
+    consume($queue, 17);
+
+    # The search takes several calls to read the second holder.
+    f('redrive', "q$queue", "q$first", 1);
+    f('redrive', "q$queue", "q$second", 1);
+    @group ? put_fifo($second, 'h', $large) : put($second, '', $large) for 1 .. 40;
+    f('redrive', "q$queue", "q$second", 1);
+
+    my $is_searching = sub { ($r->call('HGET', "$root:bh", "s:$folder") // '') =~ /cursor/ };
+
+    for (1 .. 10) {
+        last if $is_searching->();
+        advance(5);
+        f('maintain', 'tender', 10);
+    }
+
+    ok($is_searching->(), 'the search has passed the first holder');
+    moved($second, "q$first");
+    pass_time(60);
+    is(survivors(), 3, 'messages that have moved there survive');
 };
 
 scenario 'a scheduled message holds only its folder' => sub {

@@ -59,9 +59,21 @@ sub lost_folders {
            map { NgxQueues::CheckBacklog::packed_messages($r, $root, $_) } @queues;
 }
 
+# The files of stored references that a node has deleted from closed folders.
+sub lost_files {
+    my ($survivors) = @_;
+
+    return grep {
+        my ($folder, $file) = split m{/};
+
+        $survivors->{$folder} && !grep { $_ eq $file } @{ $survivors->{$folder} };
+    } map { $_->[1] =~ m{/(\w+/\w+)} }
+      map { NgxQueues::CheckBacklog::packed_messages($r, $root, $_) } @queues;
+}
+
 # Returns the first problem, or an empty string.
 sub history {
-    my (@removed);
+    my (@removed, %survivors);
 
     ($kind, $redriven, %opened) = (@_, 0);
     srand seed();
@@ -78,13 +90,17 @@ sub history {
         my @lost = lost_folders();
 
         return "step $step: folder @lost was released" if @lost;
-        push @removed, split / /, remove_folders(0);
+        push @removed, split / /, remove_folders(0, \%survivors);
+
+        @lost = lost_files(\%survivors);
+
+        return "step $step: file @lost was removed" if @lost;
     }
 
     my @problems = NgxQueues::Check::check($r);
 
     return "@problems" if @problems;
-    return 'too little happened' if $redriven < 10 || @removed < 10;
+    return 'too little happened' if $redriven < 10 || @removed < 10 || !%survivors;
 
     f('queue_delete', "q$_") for reverse @queues;
     pass_time(20);
@@ -102,7 +118,7 @@ NgxQueues::Folders::load(
     [ 'queue/append.lua', 'Folders.enter(queue, body, added)', '' ],
     [ 'fifo/send.lua', 'queue.sub and 0', 'not admit and 0' ]);
 
-like(history($_), qr/was released/, "$_ queues, without holders for moves")
+like(history($_), qr/was (?:released|removed)/, "$_ queues, without holders for moves")
     for qw(standard fifo);
 
 done_testing();

@@ -46,7 +46,7 @@ subtest 'library' => sub {
         (map { ("${_}withhold" => 'allow-oom') } '', 'push_', 'sqs_'),
         run_now => 'allow-oom', message_run_now => 'allow-oom',
         peek => 'no-writes', redrive => '', maintain => 'allow-oom',
-        folders_remove => 'allow-oom',
+        folders_remove => 'allow-oom', nodes_compare => 'allow-oom',
         project_note => 'allow-oom', project_due => 'no-writes',
         known_note => 'allow-oom', known_list => 'no-writes',
         known_forget => 'allow-oom', metrics_queues => 'allow-oom',
@@ -366,7 +366,7 @@ subtest 'rights' => sub {
     is(f('subscription_state', "q$k", 'p')->[0], 0, 'pause');
     is(f('subscription_state', "q$k", 'a')->[0], 1, 'resume');
     is_deeply(f('queue_delete', "q$q"), [ 1, 0 ], 'and all of it goes');
-    is(members('push_join', 'w', 0, 9)->[3], 1, 'join');
+    is(members('push_join', 'w', 0, 9)->[4], 1, 'join');
     is(members('push_note', $root, 1), 1, 'note');
     is(members('push_leave', 'w'), 1, 'leave');
     $admin->(sub { $r->call('DEL', "$root:j:" . 'c' x 64,

@@ -17,9 +17,11 @@ use Exporter 'import';
 use File::Basename 'dirname';
 use File::Path 'make_path';
 
+use NgxQueues::Findings 'findings';
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 
-our @EXPORT_OK = qw/record unpack_record reference file_of directory_id/;
+our @EXPORT_OK = qw/record unpack_record reference file_of directory_id adopt
+                    tokens backlog_findings/;
 
 my $HEADER = qr/(?:\[[\x20-\x5c\x5e-\x7e]*\])?/;
 
@@ -105,6 +107,37 @@ sub file_of {
         or die "not a reference\n";
 
     return "$dir/$project/$path";
+}
+
+# The stamps in a directory's token files, by token.
+
+sub tokens {
+    my ($dir) = @_;
+
+    return map { s{.*/}{}r => 0 + (slurp($_) || 0) } glob "$dir/nodes.d/*";
+}
+
+# Does what "queuectl backlog adopt" has a node do. Returns the dropped tokens' number.
+
+sub adopt {
+    my ($server, $dir) = @_;
+
+    my $redis = $server->redis->client;
+    my ($library) = ($server->redis->primaries)[0]->cli('FUNCTION', 'LIST')
+                    =~ /^(\w+_nodes_compare)$/m;
+
+    return $redis->call('FCALL', $library, 1, 'ngxq:{ngxq:known}', directory_id($dir),
+                        '0' x 16, 0, 0, 1, tokens($dir))->[3];
+}
+
+# The checks of each node's findings about the backlog: 'backlog_full, backlog_full'.
+
+sub backlog_findings {
+    my (@nodes) = @_;
+
+    return join ', ', map {
+        join(' ', map { $_->{check} } findings($_, 'backlog_\w+')) || 'none'
+    } @nodes;
 }
 
 1;

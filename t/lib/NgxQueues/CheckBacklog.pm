@@ -15,11 +15,13 @@ sub folders {
     my %folders;
 
     for my $name (grep { /^[0-9a-f]+\z/ } keys %fields) {
-        my ($bytes, undef, @rest) = split / /, delete $fields{$name};
+        my ($bytes, $used, @rest) = split / /, delete $fields{$name};
+        my ($closed, $survivors) = split / /, $fields{"k:$name"} // '0 ,';
         my $released = "@rest" eq 'released';
 
         $folders{$name} = {
             bytes => $bytes, released => $released,
+            survivors => $used < $closed ? $survivors : undef,
             holders => { map { /^(\w+),(\d+),(\d+)\z/ ? ($1 => [ $2, $3 ]) : () }
                          @rest }
         };
@@ -108,7 +110,7 @@ sub _queue {
 
     for (packed_messages($redis, $root, $queue)) {
         my ($time, $body) = @$_;
-        my ($name) = $body =~ m{^\x02(?:\[[^\]]*\])?\w+/(\w+)/};
+        my ($name, $file) = $body =~ m{^\x02(?:\[[^\]]*\])?\w+/(\w+)/(\w+)};
         my $folder = $folders->{ $name // '' };
         my $range = $folder && $folder->{holders}{$queue};
 
@@ -116,6 +118,8 @@ sub _queue {
             if $version ne '2';
         push @problems, "$queue has a file in folder $name, but does not hold it"
             if $folder && !($range && $range->[0] <= $time && $time <= $range->[1]);
+        push @problems, "$queue has the file $name/$file, which is not a survivor"
+            if $folder && $folder->{survivors} && $folder->{survivors} !~ /,$file\b/;
     }
 
     return @problems;

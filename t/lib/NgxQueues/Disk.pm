@@ -10,6 +10,7 @@ package NgxQueues::Disk;
 #     wait_for { $disk->held };
 #     $disk->fail(fsync => '*', ENOSPC);
 #     $disk->free_space(5);                in MiB; the default is 1 TiB
+#     $disk->free_inodes(5);               of 1,024; the default is no limit
 #     $disk->release;                      removes all rules
 #
 # The calls are open, read, write, fsync, mkdir, link, unlink, access and
@@ -100,6 +101,12 @@ sub free_space {
     my ($self, $mebibytes) = @_;
 
     return $self->fail('statvfs', '*', $mebibytes);
+}
+
+sub free_inodes {
+    my ($self, $count) = @_;
+
+    return $self->fail('inodes', '*', $count);
 }
 
 sub release {

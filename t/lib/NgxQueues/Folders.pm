@@ -125,15 +125,17 @@ sub _put {
 }
 
 # Stores a reference to a new file, and returns its folder and the message's id.
-# Options: group, delay.
+# Options: group, delay, and copy: a queue that gets the same reference.
 sub put_reference {
     my ($queue, %options) = @_;
     my ($folder) = open_folder($queue);
 
     record_files($queue, $folder, 1) or die "cannot record a file in '$folder'\n";
 
-    my $id = _put($queue, sprintf("\x02%s/%s/%016x:600", $DIRECTORY, $folder,
-                                  ++$files), %options);
+    my $reference = sprintf "\x02%s/%s/%016x:600", $DIRECTORY, $folder, ++$files;
+    my $id = _put($queue, $reference, %options);
+
+    _put($options{copy}, $reference) if $options{copy};
 
     return wantarray ? ($folder, $id) : $folder;
 }
@@ -194,13 +196,20 @@ sub pass_time {
     return;
 }
 
-# Acts as a node that has the directory.  Returns the folders that it removed.
+# Acts as a node that has the directory.  Returns the folders that it removed whole.
+# A hash reference gets the survivors of the others.
 sub remove_folders {
-    my ($keep) = @_;
-    my (@removed, @batch);
+    my ($keep, $survivors) = @_;
+    my (@removed, @done);
 
-    while (@batch = @{ f('folders_remove', $DIRECTORY, $keep * 1000, @batch) }) {
-        push @removed, @batch;
+    while (my %batch = @{ f('folders_remove', $DIRECTORY, $keep * 1000, splice @done) }) {
+        for my $folder (sort keys %batch) {
+            my @files = $batch{$folder} =~ /(\w+)/g;
+
+            push @done, $folder, $batch{$folder}, 4096 * @files;
+            push @removed, $folder if $batch{$folder} eq '';
+            $survivors->{$folder} = \@files if $batch{$folder} ne '';
+        }
     }
 
     return join ' ', sort @removed;

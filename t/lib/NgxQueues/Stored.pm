@@ -60,7 +60,7 @@ sub files {
 
     find(sub { push @found, $File::Find::name if -f && /\A[0-9a-f]{16}\z/ }, $dir);
 
-    return @found;
+    return grep { !m{/nodes\.d/} } @found;
 }
 
 1;
