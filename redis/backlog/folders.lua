@@ -14,6 +14,9 @@
 -- changed  When a holder may last have ended
 -- seen     The last release, or the last visit of a node that removes folders
 -- scan     The cursor of a repair of root:bt and root:br
+--
+-- Sorted sets of folders: root:bt has the held ones by their next check.  root:br has
+-- the released ones and root:bk the closed ones, by the time from which keep counts.
 
 local Folders = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

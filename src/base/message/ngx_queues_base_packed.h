@@ -2,6 +2,16 @@
 /*
  * Packed messages: records and references, which replace a stored body.  See
  * docs/internals/backlog.md.  Functions without a pool are safe in threads.
+ *
+ *     0x01 TOTAL:BODY:FRAME         a record
+ *     0x02 ID/FOLDER/NAME:TOTAL     a reference to DIR/ORG/PROJECT/FOLDER/NAME
+ *
+ * FRAME is the body and attributes as one zstd frame with a checksum.  TOTAL is
+ * their length and BODY that of the body, both decimal.  ID is in DIR/id.
+ *
+ * A clear header can follow the first byte: "[", printable ASCII, and "]".  Its
+ * fields are separated by commas: "g=" and the number of the message's group,
+ * and "r=" and the value of ezgh.reply.
  */
 
 #ifndef _NGX_QUEUES_BASE_PACKED_H_INCLUDED_
