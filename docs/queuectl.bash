@@ -115,6 +115,7 @@ _queuectl_flags() {
         'keys create')                  echo --permissions --resources \
                                              --secret-file --sqs ;;
         'doctor')                       ;;
+        'backlog adopt')                echo --yes ;;
         'tail')                         echo --interval --once ;;
         'config set')                   ;;
         'config unset')                 ;;
@@ -240,7 +241,7 @@ _queuectl() {
         else
             case $group$word in
                 queues|messages|subscriptions|logs|topics|subs|snapshots|\
-                keys|config)
+                backlog|keys|config)
                     group="$word " ;;
                 *)  command=$group$word ;;
             esac
@@ -267,7 +268,7 @@ _queuectl() {
             '')
                 value='queues send receive drain peek ack change-visibility
                        subscriptions tail logs topics subs snapshots keys config
-                       messages dead-letter doctor help' ;;
+                       messages dead-letter doctor backlog help' ;;
             'messages ')
                 value='search reasons export import get retry run-now delete' ;;
             'queues ')
@@ -288,6 +289,8 @@ _queuectl() {
                 value='configure list get delete push pop ack extend groups
                        group seek delete-group messages dead retry purge-dead
                        maintenance' ;;
+            'backlog ')
+                value='adopt' ;;
             'keys ')
                 value=create ;;
             'config ')

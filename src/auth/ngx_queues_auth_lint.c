@@ -51,6 +51,7 @@ static ngx_str_t  ngx_queues_auth_permissions[] = {
     ngx_string("queen.use.subscription"),
     ngx_string("queen.use.trace"),
     ngx_string("queen.use.transaction"),
+    ngx_string("queues.backlog.manage"),
     ngx_string("queues.create"),
     ngx_string("queues.delete"),
     ngx_string("queues.diagnostics"),
@@ -184,6 +185,7 @@ ngx_queues_auth_lint_key(ngx_queues_auth_place_t *place,
     rest = key->grant.permissions;
 
     if ((ngx_queues_text_is(&rest, "queues.metrics.read")
+         || ngx_queues_text_is(&rest, "queues.backlog.manage")
          || ngx_queues_text_is(&rest, "queues.diagnostics"))
         && !ngx_queues_base_glob_list(&key->grant.resources, &all_projects))
     {

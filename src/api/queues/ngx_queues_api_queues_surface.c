@@ -3,6 +3,7 @@
  * What of the Queues API is not a route.
  */
 
+#include "ngx_queues_api_backlog.h"
 #include "ngx_queues_api_messages.h"
 
 
@@ -28,6 +29,7 @@ static const ngx_queues_api_route_t *const  ngx_queues_api_queues_tables[] = {
     ngx_queues_api_import_routes,
     ngx_queues_api_queues_routes,
     ngx_queues_api_subscriptions_routes,
+    ngx_queues_api_backlog_routes,
     NULL
 };
 
@@ -123,7 +125,9 @@ ngx_queues_api_queues_names(ngx_queues_api_t *api, ngx_queues_conf_loc_t *qlcf)
     ngx_str_t               *names;
     ngx_queues_http_note_t  *note;
 
-    if (api->route->start == ngx_queues_api_diagnostics) {
+    if (api->route->start == ngx_queues_api_diagnostics
+        || ngx_queues_api_is_backlog_route(api->route))
+    {
         return ngx_queues_api_all_projects(api, qlcf);
     }
 

@@ -147,6 +147,7 @@ extern const queuectl_command_t  queuectl_logs_messages_commands[];
 extern const queuectl_command_t  queuectl_logs_letters_commands[];
 extern const queuectl_command_t  queuectl_logs_maintenance_commands[];
 extern const queuectl_command_t  queuectl_doctor_commands[];
+extern const queuectl_command_t  queuectl_backlog_commands[];
 extern const queuectl_command_t  queuectl_keys_commands[];
 extern const queuectl_command_t  queuectl_tail_commands[];
 extern const queuectl_command_t  queuectl_config_commands[];

@@ -35,6 +35,7 @@ const queuectl_command_t *const  queuectl_commands[] = {
     queuectl_logs_letters_commands,
     queuectl_logs_maintenance_commands,
     queuectl_doctor_commands,
+    queuectl_backlog_commands,
     queuectl_keys_commands,
     queuectl_config_commands,
     NULL
