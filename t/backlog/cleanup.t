@@ -6,6 +6,7 @@ use strict;
 use warnings;
 
 use Errno 'EIO';
+use List::Util 'max';
 use Test::More;
 
 use NgxQueues::Backlog qw/adopt backlog_findings tokens/;
@@ -65,13 +66,14 @@ advance(500, $server);
 ok((wait_for { last_visit() > $release_time + 400_000 }), 'a node looks for due folders');
 is(files(), 3, 'and leaves this one for "keep"');
 
+wait_for { max(values %{ { tokens($dir) } }) > $release_time + 400_000 };
 $redis->kill;
 $redis->start;
 wait_for { $dead->get->{status} == 200 };
 is_deeply([ map { $_->{body} } consume_all($dead) ], \@BODIES,
           'a restored backup has its messages');
 ok((wait_for { backlog_findings($server) eq 'backlog_foreign' }), 'and is reported');
-adopt($server, $dir);
+wait_for { adopt($server) };
 
 $server->client->delete($_->path) for $queue, $dead;
 $server->quit;

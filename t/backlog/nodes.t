@@ -71,7 +71,7 @@ subtest 'a node with an empty volume' => sub {
 
     my @subscriptions = map { $push->subscribe(queue => queue()->add(qw/a1 a2/)) } 1 .. 8;
 
-    is(scalar(grep { $_->done(30) } @subscriptions), 8, 'the other node pushes everything');
+    is(scalar(grep { $_->done(30) } @subscriptions), 8, 'the other node pushes all');
     is(scalar(grep { $_->{receiveCount} != 1 } map { @{ $_->{json}{messages} } }
               map { $_->requests } @subscriptions), 0, 'at the first attempt');
     like($nodes[1]->error_log, qr/could not unpack/, 'although this one had some');

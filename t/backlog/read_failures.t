@@ -146,8 +146,8 @@ sub check_read_error {
     advance($queue, 31);
     @messages = take($queue);
 
-    is(labels(@messages) . ' ' . receives(@messages) . ', ' . $dead->counts, 'c1 1, 0 0 0',
-       'more errors than maxReceiveCount make no dead letter');
+    is(labels(@messages) . ' ' . receives(@messages) . ', ' . $dead->counts,
+       'c1 1, 0 0 0', 'more errors than maxReceiveCount make no dead letter');
 
     return;
 }

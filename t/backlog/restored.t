@@ -95,7 +95,7 @@ subtest 'a drill with the live directory' => sub {
     $drill->finish;
 
     is(labels(consume_all($queue)), 'a1 a2', 'the live messages are intact');
-    is(adopt($live, $dir), 1, 'adoption drops the drill\'s token');
+    ok(adopt($live), 'the live deployment adopts the directory');
     reports(qr/^none\z/, 'which ends the finding', $live);
 
     offer_removal($live);

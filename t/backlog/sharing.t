@@ -120,7 +120,7 @@ subtest 'the directory is restored under a running node' => sub {
     is(receive_at($first) . ' ' . $dead->counts, '503 0 0 0', 'a later message waits');
 
     $redis->advance(20);
-    ok((wait_for { adopt($first, $dir) }), 'until the directory is adopted');
+    ok((wait_for { adopt($first) }), 'until the directory is adopted');
     ok((wait_for { receive_at($first); $dead->counts eq '1 0 0' }), 'then it is lost');
     reports('backlog_loss', 'which is the only finding', $first);
 };

@@ -18,8 +18,9 @@ use NgxQueues::Wait;
 my $dir = temp_dir() . '/backlog';
 my $site = NgxQueues::Release->new(
     module => "$NgxQueues::Process::top/build/release-0.4.0/build/ngx_queues_module.so",
-    clock => 1,
-    http => "queues_backlog_path $dir min_free=0 keep=0; queues_backlog o/p disk after=0;");
+    clock => 1, acl => 1,
+    http => "queues_backlog_path $dir min_free=0 keep=0;
+             queues_backlog o/p disk after=0;");
 my ($release, $current) = ($site->server, $site->current);
 my ($queue, $dead) = queue_pair($release, 'standard');
 

@@ -619,4 +619,13 @@ subtest 'wrong types' => sub {
     ok($errors > $calls / 4, 'many of them');
 };
 
+subtest 'a member that cannot read its backlog directory' => sub {
+    my $is_impaired = sub { return members('push_join', $_[0], 0, 1, $_[1])->[3] };
+
+    is($is_impaired->('w1', 0) . $is_impaired->('w2', 1), '01', 'reports that');
+    is($is_impaired->('w1', 0), 1, 'to the others');
+    advance(60);
+    is($is_impaired->('w1', 0), 0, 'for as long as it repeats it');
+};
+
 done_testing;

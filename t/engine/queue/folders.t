@@ -288,7 +288,9 @@ for_each_kind 'a redrive during the search' => sub {
     @group ? put_fifo($second, 'h', $large) : put($second, '', $large) for 1 .. 40;
     f('redrive', "q$queue", "q$second", 1);
 
-    my $is_searching = sub { ($r->call('HGET', "$root:bh", "s:$folder") // '') =~ /cursor/ };
+    my $is_searching = sub {
+        return ($r->call('HGET', "$root:bh", "s:$folder") // '') =~ /cursor/;
+    };
 
     for (1 .. 10) {
         last if $is_searching->();

@@ -117,17 +117,12 @@ sub tokens {
     return map { s{.*/}{}r => 0 + (slurp($_) || 0) } glob "$dir/nodes.d/*";
 }
 
-# Does what "queuectl backlog adopt" has a node do. Returns the dropped tokens' number.
+# Whether the node has adopted its directory.
 
 sub adopt {
-    my ($server, $dir) = @_;
+    my ($server) = @_;
 
-    my $redis = $server->redis->client;
-    my ($library) = ($server->redis->primaries)[0]->cli('FUNCTION', 'LIST')
-                    =~ /^(\w+_nodes_compare)$/m;
-
-    return $redis->call('FCALL', $library, 1, 'ngxq:{ngxq:known}', directory_id($dir),
-                        '0' x 16, 0, 0, 1, tokens($dir))->[3];
+    return $server->client->post('/v1/backlog/adopt', {})->{status} == 200;
 }
 
 # The checks of each node's findings about the backlog: 'backlog_full, backlog_full'.
