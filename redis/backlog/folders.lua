@@ -13,6 +13,7 @@
 -- bytes    Their bytes
 -- changed  When a holder may last have ended
 -- seen     The last release, or the last visit of a node that removes folders
+-- lost     When a node last found a message's content lost
 -- scan     The cursor of a repair of root:bt and root:br
 --
 -- Sorted sets of folders: root:bt has the held ones by their next check.  root:br has
@@ -292,6 +293,14 @@ end
 function Folders.record(queue, directory_id, name, files, bytes)
     return select(2, Report.attempt(record, queue, directory_id, name, files,
                                     bytes)) or false
+end
+
+
+-- Lets the other nodes report a loss too.
+function Folders.record_loss(root, now)
+    if try('HEXISTS', Folders.records(root), 'id') == 1 then
+        call('HSET', Folders.records(root), 'lost', Lib.text(now))
+    end
 end
 
 

@@ -5,7 +5,7 @@ local Withhold = ...
 local Context, Growth = require('lib.context'), require('lib.growth')
 local Dead, Failure = require('queue.dead'), require('queue.failure')
 local Reason, Receipt = require('queue.reason'), require('queue.receipt')
-local Undo = require('queue.undo')
+local Folders, Undo = require('backlog.folders'), require('queue.undo')
 local match, max = string.match, math.max
 
 local LOST = 'body_lost'
@@ -60,6 +60,10 @@ function Withhold.withhold(root, args)
 
     for _, message in ipairs(args.messages) do
         local is_lost = is_loss(message)
+
+        if is_lost then
+            Folders.record_loss(root, now)
+        end
 
         if message.reason == '' then
             released[#released + 1] = message.id

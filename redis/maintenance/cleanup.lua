@@ -285,13 +285,16 @@ end
 
 
 -- Appends the state of the project's files to a reply of maintain, if it has any: the
--- directory's id, their bytes, whether queues hold some, and whether to remove some.
+-- directory's id, their bytes, whether queues hold some, whether to remove some, and the
+-- ms since the last loss, or -1.
 function Cleanup.add_directory(reply, root)
-    local id, bytes = unpack(try('HMGET', Folders.records(root), 'id', 'bytes'))
+    local id, bytes, lost = unpack(try('HMGET', Folders.records(root), 'id', 'bytes',
+                                       'lost'))
 
     return not id and reply or Lib.extend(reply, {
         id, max(0, tonumber(bytes) or 0), call('EXISTS', Folders.checks(root)),
-        min(1, call('EXISTS', Folders.released(root), Folders.closed(root))) })
+        min(1, call('EXISTS', Folders.released(root), Folders.closed(root))),
+        tonumber(lost) and abs(Context.now() - tonumber(lost)) or -1 })
 end
 
 

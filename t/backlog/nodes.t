@@ -101,8 +101,15 @@ subtest 'the project is at max_size' => sub {
 subtest 'the files are missing' => sub {
     $queue->lose(qw/a1 a2/);
     wait_for { $queue->post('/messages/receive', {})->{status} == 200 };
-    is(backlog_findings($nodes[0]), 'backlog_loss', 'the node reports the loss');
-    like(doctors(), qr/^1 /, 'and so does doctor');
+    reports('backlog_loss, backlog_loss', 'both nodes report the loss');
+    is(doctors(), '1 1', 'and so does doctor');
+
+    $queue->client->delete($queue->path);
+    restart($_, backlog($dir)) for @nodes;
+
+    # The other finding shows that maintenance has run.
+    reload(backlog($dir, 'max_size=1m'));
+    reports('backlog_full, backlog_full', 'a restart ends the finding');
 };
 
 unlike(join('', map { $_->error_log } @nodes), qr/backlog_foreign|Redis has not recorded/,

@@ -20,6 +20,7 @@
 /* in ms */
 #define NGX_QUEUES_CLEANUP_NEXT_PAGE   200
 #define NGX_QUEUES_CLEANUP_RETRY_PAGE  5000
+#define NGX_QUEUES_CLEANUP_NEW_LOSS    60000
 
 
 typedef struct {
@@ -53,6 +54,7 @@ typedef struct {
 
     ngx_queue_t        visits;     /* the first is in progress */
     ngx_uint_t         active;     /* unsigned  active:1; */
+    ngx_msec_t         started;
 
     ngx_event_t        search;     /* for projects, after the worker's start */
     ngx_str_t          cursor;
@@ -263,6 +265,24 @@ ngx_queues_cleanup_start(void)
 }
 
 
+/* A restart ends the finding, so earlier losses do not count. */
+
+static void
+ngx_queues_cleanup_inspect_loss(const ngx_str_t *name, int64_t age)
+{
+    int64_t  uptime;
+
+    uptime = (ngx_msec_int_t) (ngx_current_msec - ngx_queues_cleanup.started);
+
+    if (age >= 0 && age < ngx_min(uptime, NGX_QUEUES_CLEANUP_NEW_LOSS)) {
+        ngx_queues_fault_raise(NGX_QUEUES_STAT_FAULT_LOSS, 0,
+                               "project \"%V\" has lost the content of "
+                               "messages, which the error log of the node that "
+                               "received them names", name);
+    }
+}
+
+
 static void
 ngx_queues_cleanup_inspect(const ngx_str_t *root,
     const ngx_queues_cleanup_directory_t *directory, const ngx_str_t *own)
@@ -279,6 +299,8 @@ ngx_queues_cleanup_inspect(const ngx_str_t *root,
 
     subject = ngx_crc32_short(name.data, name.len);
     policy = ngx_queues_conf_backlog(root);
+
+    ngx_queues_cleanup_inspect_loss(&name, directory->loss_age);
 
     if (!directory->is_held || directory->bytes == 0
         || (own && ngx_queues_text_equal(own, &directory->id)))
@@ -453,6 +475,8 @@ ngx_queues_cleanup_search_handler(ngx_event_t *ev)
 void
 ngx_queues_cleanup_init(ngx_cycle_t *cycle)
 {
+    ngx_queues_cleanup.started = ngx_current_msec;
+
     if (ngx_queues_conf_backlog_path() == NULL) {
         return;
     }

@@ -15,6 +15,7 @@ typedef struct {
     uint64_t    bytes;
     ngx_uint_t  is_held;        /* messages may refer to some */
     ngx_uint_t  has_removals;   /* some are no longer needed */
+    int64_t     loss_age;       /* ms since a node found one lost; -1: none */
 } ngx_queues_cleanup_directory_t;
 
 
@@ -25,8 +26,8 @@ void ngx_queues_cleanup_init(ngx_cycle_t *cycle);
 void ngx_queues_cleanup_exit(void);
 
 /*
- * Reports a project whose files this node cannot reach, or that is at max_size.
- * Removes the files that have not been needed for "keep".
+ * Reports a project whose files this node cannot reach, that has lost some, or that
+ * is at max_size.  Removes the files that have not been needed for "keep".
  */
 void ngx_queues_cleanup_visit(const ngx_str_t *root,
     const ngx_queues_cleanup_directory_t *directory);

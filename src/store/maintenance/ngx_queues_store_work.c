@@ -75,7 +75,9 @@ static const ngx_queues_function_t  ngx_queues_store_maintain_function = {
                 ngx_queues_column(ngx_queues_cleanup_directory_t, bytes, UINT),
                 ngx_queues_column(ngx_queues_cleanup_directory_t, is_held, FLAG),
                 ngx_queues_column(ngx_queues_cleanup_directory_t, has_removals,
-                                  FLAG))))
+                                  FLAG),
+                ngx_queues_column(ngx_queues_cleanup_directory_t, loss_age,
+                                  INT))))
 };
 
 
