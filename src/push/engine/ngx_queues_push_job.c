@@ -287,6 +287,9 @@ ngx_queues_push_job_timer_handler(ngx_event_t *ev)
         /* without claims, a lost notification would hide new settings */
 
         ngx_queues_push_job_probe(job);
+
+    } else if (ngx_queues_push_job_is_unreadable(job)) {
+        ngx_queues_push_job_readopt(job);
     }
 
     ngx_queues_push_job_wake(job);
