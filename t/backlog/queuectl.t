@@ -71,10 +71,11 @@ subtest 'peek and get' => sub {
          'so does get');
 
     for my $command (['peek', 'orders'], ['messages', 'search', 'orders', '--newest']) {
-        my $r = $cli->ok(@$command, '--raw');
+        my $r = $cli->run(@$command, '--raw');
 
         is($r->{out}, body('A-2') . "\n", "@$command --raw prints no empty body");
         like($r->{err}, $skipped, 'but a warning');
+        is($r->{status}, 1, 'and fails');
     }
 
     my $r = $cli->run('messages', 'get', 'orders', $lost, '--raw');
@@ -85,12 +86,25 @@ subtest 'peek and get' => sub {
 
 subtest 'search' => sub {
     for my $filter (['order A-'], ['--attribute', 'customer=42']) {
-        my $r = $cli->ok('messages', 'search', 'orders', @$filter, '--ids');
+        my $r = $cli->run('messages', 'search', 'orders', @$filter, '--ids');
 
         is($r->{out}, "$intact\n", "@$filter is found in a file");
         like($r->{err}, qr/content of 1 message is lost, and could not be searched/,
              'with a warning about the other message');
+        is($r->{status}, 1, 'which fails the search');
     }
+
+    for my $command (['export', 'orders', 'A-1'], ['reasons', 'orders', 'A-1'],
+                     ['retry', 'orders', '--match', 'A-1'],
+                     ['delete', 'orders', '--match', 'A-1', '--yes'])
+    {
+        like(join(' ', @{ $cli->run('messages', @$command) }{qw/status err/}),
+             qr/\A1 .*incomplete, because the content of 1 message is lost/s,
+             "and $command->[0]");
+    }
+
+    is($cli->run('messages', 'export', 'orders', 'A-1', '--until', '1h')->{status}, 0,
+       'unless another filter excludes the message');
 
     my $r = $cli->ok('messages', 'search', 'orders', '--since', '1h', '--ids');
 
@@ -99,10 +113,11 @@ subtest 'search' => sub {
 };
 
 subtest 'export and import' => sub {
-    my $export = $cli->ok('messages', 'export', 'orders', '--max', 1);
+    my $export = $cli->run('messages', 'export', 'orders', '--max', 1);
 
     is_deeply(bodies(@{ $export->{json} }), [body('A-2')], 'export skips the message');
     like($export->{err}, qr/$skipped.*2 scanned, 1 exported/s, 'and warns');
+    is($export->{status}, 1, 'and fails, so that no purge follows');
 
     my $copy = NgxQueues::Queue->new($server, project => 'o/copy', name => 'orders');
     my $other = NgxQueues::Cli->new(server => $server, project => 'o/copy');

@@ -121,6 +121,8 @@ struct queuectl_s {
 
     struct cJSON              *queue_names;     /* cache, by id */
     unsigned                   name_lookups;
+
+    long long                  skipped;         /* messages with a lost body */
 };
 
 

@@ -142,7 +142,16 @@ queuectl_main_run(queuectl_t *q)
         }
     }
 
-    return q->command->run(q);
+    rc = q->command->run(q);
+
+    if (rc == QUEUECTL_OK && q->skipped) {
+        queuectl_error("the result is incomplete, because the content of %lld "
+                       "%s is lost; to find the cause, run queuectl doctor",
+                       q->skipped, q->skipped == 1 ? "message" : "messages");
+        return QUEUECTL_FAILED;
+    }
+
+    return rc;
 }
 
 

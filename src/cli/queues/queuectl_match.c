@@ -101,12 +101,27 @@ queuectl_filter_free(queuectl_filter_t *filter)
 }
 
 
-int
-queuectl_message_matches(queuectl_span_t message, queuectl_filter_t *filter)
+static int
+queuectl_match_metadata(queuectl_span_t message, queuectl_filter_t *filter)
 {
     return (filter->reason == NULL || queuectl_match_group(message, filter))
            && (filter->since.len + filter->until.len == 0
-               || queuectl_match_time(message, filter))
+               || queuectl_match_time(message, filter));
+}
+
+
+int
+queuectl_message_may_match(queuectl_span_t message, queuectl_filter_t *filter)
+{
+    return queuectl_message_is_lost(message)
+           && queuectl_match_metadata(message, filter);
+}
+
+
+int
+queuectl_message_matches(queuectl_span_t message, queuectl_filter_t *filter)
+{
+    return queuectl_match_metadata(message, filter)
            && queuectl_match_attributes(message, filter)
            && (filter->text == NULL
                || queuectl_match_text(message, filter->text));

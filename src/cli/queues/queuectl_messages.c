@@ -106,7 +106,7 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "TEXT filters as in messages search. messages import reads the output.\n"
       "If consumers are active or messages are unacknowledged, a message can\n"
       "be missed or exported twice. A message whose body is lost is skipped\n"
-      "with a warning.\n\n"
+      "with a warning, and the command then exits with 1.\n\n"
       "  queuectl messages export orders-dead > dead.jsonl\n"
       "  queuectl messages import orders --file dead.jsonl\n",
       queuectl_messages_filter_flags, queuectl_export },

@@ -247,9 +247,8 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
                       rc ? " (incomplete)" : "");
     }
 
-    if (scan->unsearched
-        && (scan->filter.text || queuectl_given(q, "attribute")))
-    {
+    if (scan->unsearched) {
+        q->skipped += scan->unsearched;
         queuectl_error("warning: the content of %lld %s is lost, and could not "
                        "be searched", scan->unsearched,
                        scan->unsearched == 1 ? "message" : "messages");
@@ -337,7 +336,8 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan,
         }
 
         if (!queuectl_message_matches(message, &scan->filter)) {
-            scan->unsearched += queuectl_message_is_lost(message);
+            scan->unsearched += queuectl_message_may_match(message,
+                                                           &scan->filter);
             continue;
         }
 
@@ -348,7 +348,7 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan,
         if (scan->print == queuectl_export_line
             && queuectl_message_is_lost(message))
         {
-            queuectl_message_warn_lost(message);
+            queuectl_message_warn_lost(q, message);
             continue;
         }
 

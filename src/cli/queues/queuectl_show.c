@@ -263,7 +263,7 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
         }
 
         if (queuectl_message_is_lost(message)) {
-            queuectl_message_warn_lost(message);
+            queuectl_message_warn_lost(q, message);
 
         } else {
             queuectl_out_raw(body, 1);
@@ -297,7 +297,7 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 
 
 void
-queuectl_message_warn_lost(queuectl_span_t message)
+queuectl_message_warn_lost(queuectl_t *q, queuectl_span_t message)
 {
     queuectl_buf_t  id = { 0 };
 
@@ -305,6 +305,8 @@ queuectl_message_warn_lost(queuectl_span_t message)
     queuectl_error("warning: skipped message %s, whose body is lost",
                    id.len ? id.data : "-");
     queuectl_buf_free(&id);
+
+    q->skipped++;
 }
 
 

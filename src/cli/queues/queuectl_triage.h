@@ -57,6 +57,10 @@ void queuectl_filter_free(queuectl_filter_t *filter);
 int queuectl_message_matches(queuectl_span_t message,
     queuectl_filter_t *filter);
 
+/* whether only its lost body and attributes can keep it from matching */
+int queuectl_message_may_match(queuectl_span_t message,
+    queuectl_filter_t *filter);
+
 int queuectl_message_is_waiting(queuectl_span_t message);
 int queuectl_message_is_lost(queuectl_span_t message);
 
@@ -69,7 +73,7 @@ int queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time);
 
 /* queuectl_show.c: reports a message that is left out of the output */
 
-void queuectl_message_warn_lost(queuectl_span_t message);
+void queuectl_message_warn_lost(queuectl_t *q, queuectl_span_t message);
 
 
 /* queuectl_line.c: prints a message as messages import reads it */
