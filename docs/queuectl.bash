@@ -115,6 +115,7 @@ _queuectl_flags() {
         'keys create')                  echo --permissions --resources \
                                              --secret-file --sqs ;;
         'doctor')                       ;;
+        'backlog check')                echo --remove --yes ;;
         'backlog adopt')                echo --yes ;;
         'tail')                         echo --interval --once ;;
         'config set')                   ;;
@@ -290,7 +291,7 @@ _queuectl() {
                        group seek delete-group messages dead retry purge-dead
                        maintenance' ;;
             'backlog ')
-                value='adopt' ;;
+                value='check adopt' ;;
             'keys ')
                 value=create ;;
             'config ')

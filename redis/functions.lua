@@ -497,6 +497,11 @@ return {
     { name = 'folders_remove', module = 'maintenance.cleanup', flags = ALLOW_OOM,
       args = 'directory keep:uint>=0 removed{ folder survivors bytes:uint>=0 }0-100',
       reply = 'folders{ folder survivors }' },
+    { name = 'folders_unknown', module = 'backlog.survey', flags = NO_WRITES,
+      args = 'directory folders{ folder }1-500', reply = 'folders{ folder }' },
+    { name = 'folders_held', module = 'backlog.survey', flags = NO_WRITES,
+      args = 'cursor folders{ folder }',
+      reply = 'cursor directory folders{ folder bytes:uint }' },
     { name = 'nodes_compare', module = 'maintenance.nodes', flags = ALLOW_OOM,
       global = true,
       args = [[directory token written:uint keep:uint adopt:flag

@@ -41,6 +41,61 @@ paths:
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/backlog/check:
+    get:
+      operationId: CheckBacklog
+      summary: Compare this node's backlog directory with Redis
+      description: >-
+        Lists the forgotten folders, then the missing ones. An empty page can
+        have a nextPageToken. The permission must cover all projects.
+      x-permission: queues.diagnostics
+      parameters:
+        - $ref: '#/components/parameters/pageToken'
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/BacklogCheck'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/backlog/forgotten/{org}/{project}/{folder}:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - {name: folder, in: path, required: true, schema: {type: string, pattern: '^[0-9a-f]{16}$'}}
+    delete:
+      operationId: DeleteForgottenFolder
+      summary: Delete a backlog folder that Redis does not know
+      description: >-
+        Fails with 409 failed_precondition if the folder is not forgotten, or
+        until the node has proof that all nodes share the directory and that no
+        other deployment uses it. The permission must cover all projects.
+      x-permission: queues.backlog.manage
+      responses:
+        '200':
+          description: Deleted, or it did not exist
+          content: {application/json: {schema: {type: object, properties: {}}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/backlog/adopt:
+    post:
+      operationId: AdoptBacklog
+      summary: Declare that only this deployment uses the backlog directory
+      description: >-
+        Drops the tokens of nodes that Redis does not know, and of stopped nodes
+        whose writes are not in the directory. Nodes then delete unused folders
+        again, and missing files count as lost. Fails with 409
+        failed_precondition if the node has no directory, or running nodes do
+        not share it. The permission must cover all projects.
+      x-permission: queues.backlog.manage
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Adoption'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/organizations/{org}/projects/{project}/queues:
     parameters:
       - $ref: '#/components/parameters/org'
@@ -659,7 +714,7 @@ components:
           enum: [invalid_json, invalid_argument, unauthenticated, permission_denied, queue_not_found, subscription_not_found,
                  message_not_found, not_found, method_not_allowed, queue_exists, subscription_exists, queue_in_use,
                  idempotency_conflict, request_too_large, unsupported_media_type, rate_limited, queue_full,
-                 project_limit, internal, unavailable]
+                 project_limit, failed_precondition, internal, unavailable]
         message: {type: string}
         field: {type: string, description: The path of the field that caused the error}
 
@@ -690,6 +745,37 @@ components:
               shard: {type: [string, 'null'], description: "The primary's address, or null for the whole setup"}
               message: {type: string}
               fix: {type: string}
+
+    BacklogCheck:
+      type: object
+      required: [directoryId, folders, nextPageToken]
+      properties:
+        directoryId: {type: [string, 'null'], description: "The id of this node's directory, or null if it has none"}
+        folders:
+          type: array
+          items:
+            type: object
+            required: [organization, project, folder, state, bytes]
+            properties:
+              organization: {type: string}
+              project: {type: string}
+              folder: {type: string}
+              state:
+                type: string
+                enum: [forgotten, missing]
+                description: >-
+                  A forgotten folder is over a minute old, and Redis does not
+                  know it. A missing one is needed by a queue, but has no file
+                  in this node's directory.
+              bytes: {type: integer, description: Each file counts as at least 4 KiB}
+              directoryId: {type: string, description: The id of the directory that a missing folder was written to}
+        nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
+
+    Adoption:
+      type: object
+      required: [droppedTokens]
+      properties:
+        droppedTokens: {type: integer}
 
     QueueSettings:
       type: object

@@ -16,7 +16,7 @@ use NgxQueues::Wait;
 chdir $NgxQueues::Process::top or die "chdir: $!\n";
 
 my $site = NgxQueues::Push->new(http => 'queues_backlog o/files disk after=0;'
-                                . 'queues_backlog_path %%DIR%%/files min_free=0;');
+                                . 'queues_backlog_path %%DIR%%/files min_free=0 keep=0;');
 my $project = '/v1/organizations/o/projects/p';
 my %recording;
 
@@ -157,6 +157,18 @@ wait_for {
 };
 ok(call(GET => "$on_disk/lost")->{counts}{approximateDiskBytes}, 'so is disk use');
 ok(call(GET => "$on_disk/lost/messages")->{messages}[0]{bodyLost}, 'and a lost body');
+
+my $forgotten = 'o/files/' . '0' x 16;
+
+mkdir $site->server->dir . "/files/$forgotten" or die "$forgotten: $!\n";
+
+my $check = call(GET => '/v1/backlog/check');
+
+is(call(GET => "/v1/backlog/check?pageToken=$check->{nextPageToken}")->{folders}[0]{state},
+   'missing', 'and a missing folder');
+ok(wait_for(sub { !call(DELETE => "/v1/backlog/forgotten/$forgotten")->{error} }),
+   'and a removal');
+call(POST => '/v1/backlog/adopt');
 
 is(problems(), '', 'the document matches the server');
 

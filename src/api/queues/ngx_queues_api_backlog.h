@@ -17,6 +17,12 @@
 
 extern const ngx_queues_api_route_t  ngx_queues_api_backlog_routes[];
 
+void ngx_queues_api_backlog_check(ngx_queues_api_t *api);
+
+/* Responds with 503.  problem completes "because". */
+void ngx_queues_api_backlog_unavailable(ngx_queues_api_t *api,
+    const char *problem);
+
 
 #pragma GCC visibility pop
 

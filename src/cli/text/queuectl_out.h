@@ -99,6 +99,7 @@ void queuectl_table_number(queuectl_table_t *t, const char *label,
 
 void queuectl_table_size(queuectl_table_t *t, const cJSON *object,
     const char *name);
+void queuectl_table_bytes(queuectl_table_t *t, double size);
 
 /* removes a column whose cells are all "-", also from the table's headings */
 

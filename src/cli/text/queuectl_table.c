@@ -82,11 +82,7 @@ queuectl_table_number(queuectl_table_t *t, const char *label,
 void
 queuectl_table_size(queuectl_table_t *t, const cJSON *object, const char *name)
 {
-    double        size;
-    size_t        unit;
     const cJSON  *bytes;
-
-    static const char *const  units[] = { "B", "KiB", "MiB", "GiB", NULL };
 
     bytes = cJSON_GetObjectItemCaseSensitive(object, name);
 
@@ -95,7 +91,16 @@ queuectl_table_size(queuectl_table_t *t, const cJSON *object, const char *name)
         return;
     }
 
-    size = bytes->valuedouble;
+    queuectl_table_bytes(t, bytes->valuedouble);
+}
+
+
+void
+queuectl_table_bytes(queuectl_table_t *t, double size)
+{
+    size_t  unit;
+
+    static const char *const  units[] = { "B", "KiB", "MiB", "GiB", NULL };
 
     for (unit = 0; size >= 1024 && units[unit + 1]; unit++) {
         size /= 1024;

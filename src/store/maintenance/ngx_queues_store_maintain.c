@@ -7,6 +7,7 @@
 
 #include "ngx_queues_store_maintain.h"
 #include "../backlog/ngx_queues_store_cleanup.h"
+#include "../backlog/ngx_queues_store_survey.h"
 
 
 /* all in ms */
@@ -72,6 +73,7 @@ ngx_queues_store_maintain_init(ngx_cycle_t *cycle, ngx_uint_t history)
     ngx_queues_store_known_init(cycle);
     ngx_queues_store_tell_init();
     ngx_queues_cleanup_init(cycle);
+    ngx_queues_forgotten_init(cycle);
 
     /*
      * What was used through nodes and workers that are no more is found in
@@ -104,6 +106,7 @@ ngx_queues_store_maintain_exit(ngx_cycle_t *cycle)
     m->active = 0;
 
     ngx_queues_cleanup_exit();
+    ngx_queues_forgotten_exit();
     ngx_queues_store_registry_exit();
     ngx_queues_store_note_exit();
     ngx_queues_store_known_exit();
