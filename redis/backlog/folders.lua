@@ -14,6 +14,9 @@
 -- changed  When a holder may last have ended
 -- seen     The last release, or the last visit of a node that removes folders
 -- scan     The cursor of a repair of root:bt and root:br
+--
+-- Sorted sets of folders: root:bt has the held ones by their next check.  root:br has
+-- the released ones and root:bk the closed ones, by the time from which keep counts.
 
 local Folders = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
@@ -147,6 +150,8 @@ end
 -- Closes a folder to sends, and has a node delete all files but these after keep=.
 -- Returns false if a queue may still write to it, and should not be stopped.
 function Folders.close(root, folder, names, now)
+    table.sort(names)
+
     local key, text = Folders.records(root), ',' .. table.concat(names, ',')
     local owner_id = call('HGET', key, 'o:' .. folder.name)
 
