@@ -158,6 +158,20 @@ subtest 'triage' => sub {
               'after the file is restored, a retry delivers the message');
 };
 
+subtest 'drain' => sub {
+    my $queue = NgxQueues::Queue->new($server, project => 'o/p', name => 'drained');
+    my %older = map { $_ => 1 } files();
+    my ($id) = $queue->send(body('B-1'));
+
+    unlink grep { !$older{$_} } files() or die "no file is written\n";
+    $queue->send(body('B-2'));
+
+    my $r = $cli->run('drain', 'drained', '--raw');
+
+    is("$r->{status} $r->{out}", '1 ' . body('B-2') . "\n", 'finishes, and then fails');
+    like($r->{err}, qr/skipped message $id, whose body is lost/, 'with the cause');
+};
+
 subtest 'an imported reason' => sub {
     my $copy = NgxQueues::Queue->new($server, project => 'o/copy', name => 'imported');
     my $reason = 'worker: \"ezgh.deadLetterReason\":\"x\"} \\\\';

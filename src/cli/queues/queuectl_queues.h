@@ -114,6 +114,11 @@ void queuectl_send_line_warn(void);
 
 queuectl_exit_e queuectl_message_print(queuectl_t *q, queuectl_span_t message);
 
+/* queuectl_withheld.c: reports the lost ones among the first 100 messages in
+   flight as skipped, if the key may peek */
+
+void queuectl_withheld_warn(queuectl_t *q);
+
 /* acknowledges printed messages, and reports only failures */
 
 queuectl_exit_e queuectl_receipts_send(queuectl_t *q,

@@ -91,7 +91,8 @@ const queuectl_command_t  queuectl_receive_commands[] = {
     { NULL, "drain", "QUEUE", 1, 1, QUEUECTL_API,
       "Receive and acknowledge all visible messages",
       "Each batch is acknowledged after it is written to stdout. To discard\n"
-      "messages instead, use queuectl queues purge.\n\n"
+      "messages instead, use queuectl queues purge. Exits with 1 if it finds\n"
+      "that a message stays in the queue because its body is lost.\n\n"
       "  queuectl drain orders --json > orders.jsonl\n"
       "  queuectl send copy --jsonl --file orders.jsonl\n",
       queuectl_receive_drain_flags, queuectl_receive_drain },
@@ -181,6 +182,7 @@ queuectl_receive_drain(queuectl_t *q)
 
     if (rc == QUEUECTL_OK && re.got < re.most) {
         queuectl_stopped_note(q, 1);
+        queuectl_withheld_warn(q);
     }
 
     return rc;
