@@ -41,28 +41,42 @@ sub pass_through {
 # A write makes a node run maintenance a second later.
 
 sub files_become {
-    my ($count, $seconds) = @_;
+    my ($node, $count, $seconds) = @_;
 
     return wait_for {
         $release->redis->advance($seconds);
-        NgxQueues::Queue->new($_) for $release, $current;
+        NgxQueues::Queue->new($node);
         wait_at_most { files($dir) == $count } 2;
     } 40;
 }
 
+# The release would take some of a folder's checks, and they come every 10 minutes.
+
+sub shrinks_to {
+    my ($count) = @_;
+
+    $release->quit;
+
+    my $has_shrunk = files_become($current, $count, 1900);
+
+    $release->start;
+    wait_for { $queue->get->{status} == 200 };
+
+    return $has_shrunk;
+}
+
 pass_through($current, $release, 'a');
-ok(files_become(1, 20), 'a folder of the current node shrinks to its dead letter');
+ok(shrinks_to(1), 'a folder of the current node shrinks to its dead letter');
 
 pass_through($release, $current, 'b');
-ok(files_become(2, 1900), 'so does one of the release, after its last possible write');
+ok(shrinks_to(2), 'so does one of the release, after its last possible write');
 is(backlog_findings($current), 'none', 'the current node has no finding');
 
 $dead->post('/redrive', {});
 is(labels(consume_all($queue)), 'a0 b0', 'the release redrives and reads the survivors');
 
 $current->finish;
-$current = $release;
-ok(files_become(0, 20), 'and removes closed folders by itself');
+ok(files_become($release, 0, 20), 'and removes closed folders by itself');
 
 $site->finish;
 
