@@ -1,0 +1,93 @@
+#!/usr/bin/perl
+
+# docs/examples/systemd/queues-backup compares its copy of the backlog directory with
+# Redis. t/docs/backup.t runs it on the folders of a real node, and restores them.
+
+use strict;
+use warnings;
+
+use File::Basename 'dirname';
+use File::Path qw/make_path remove_tree/;
+use Test::More;
+
+use NgxQueues::Process qw/reap slurp spawn spurt temp_dir/;
+use NgxQueues::RedisServer;
+
+my $dir = temp_dir();
+my ($backlog, $backups) = ("$dir/backlog", "$dir/backups");
+my $redis = NgxQueues::RedisServer->new;
+my $runs = 0;
+
+sub create_files {
+    for my $path (map { "$backlog/$_" } @_) {
+        make_path(dirname($path));
+        spurt($path, "5f3a9c01\n");
+    }
+
+    return;
+}
+
+# Returns the exit status and the output.
+
+sub backup {
+    my (%env) = @_;
+
+    my $out = "$dir/out-" . ++$runs;
+    my $status = reap(spawn({ out => $out, env => {
+        REDIS_SOCKET => $redis->socket, REDIS_CHECK_RDB => 'true',
+        BACKLOG_DIR => $backlog, %env,
+    } }, "$NgxQueues::Process::top/docs/examples/systemd/queues-backup", $backups, 1), 60);
+
+    return ($status >> 8) . ' ' . slurp($out);
+}
+
+sub is_rejected {
+    my ($cause, $name) = @_;
+
+    my @before = glob "$backups/dump-* $backups/dump-*/*/*/*/*";
+
+    like(backup(), qr/^1 Redis refers to .*$cause/, "$name: the backup fails");
+
+    return is_deeply([glob "$backups/dump-* $backups/dump-*/*/*/*/*"], \@before,
+                     "$name: the older backup stays");
+}
+
+mkdir $backups or die "$backups: $!\n";
+
+$redis->command('HSET', 'ngxq:{acme/shop}:bh', id => '5f3a9c01',
+    a1 => '0 1000', a2 => '4096 1000', a3 => '4096 1000 released',
+    a4 => '4096 1000 7,900,1000', 'k:a4' => '2000 ,');
+
+like(backup(), qr/^0 /, 'new, released and fully pruned folders need no directory');
+
+$redis->command('HSET', 'ngxq:{acme/shop}:bh', b1 => '4096 1000 7,900,1000 8,950,950',
+    b2 => '4096 1000 8,900,1000', 'k:b2' => '2000 ,f2');
+$redis->command('HSET', 'ngxq:{id/shop}:bh', id => '5f3a9c01', c1 => '4096 1000 1,9,9');
+create_files(qw{id id.probe nodes.d/0123456789abcdef acme/shop/b1/f1 acme/shop/b2/f2
+                id.org/shop/c1/f3});
+
+like(backup(), qr/^0 /, 'a complete directory is saved');
+is(join(' ', map { s{.*/}{}r } glob "$backups/*.backlog/*"), 'acme id id.org',
+   'without the tokens and the probe');
+
+unlink "$backlog/acme/shop/b2/f2";
+is_rejected(qr{/acme/shop/b2 is missing or empty}, 'a closed folder without its survivor');
+
+create_files('acme/shop/b2/f2');
+remove_tree("$backlog/acme/shop/b1");
+is_rejected(qr{/acme/shop/b1 is missing or empty}, 'a missing folder');
+
+create_files('acme/shop/b1/f1');
+spurt("$backlog/id", "00000000\n");
+is_rejected(qr/the id "00000000" instead of "5f3a9c01"/, 'another id');
+
+remove_tree($backlog, { keep_root => 1 });
+is_rejected(qr/the id "" instead/, 'an empty directory');
+
+rmdir $backlog;
+$redis->command('SWAPDB', 0, 3);
+is_rejected(qr/is not an accessible directory/, 'no directory, and another database');
+
+like(backup(REDIS_DATABASES => '0 1'), qr/^0 /, 'REDIS_DATABASES limits the check');
+
+done_testing;
