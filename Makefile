@@ -295,6 +295,7 @@ release-test:
 	check test TESTS='$(OLD_UPGRADE_TESTS) $(MODEL_TESTS) $(SENDER_TESTS)'; \
 	check sanitize TESTS='$(TOPOLOGY_SOAKS)'; \
 	check sanitize TESTS='$(BACKLOG_SOAK)'; \
+	check sanitize TESTS='$(MOUNTS_SOAK)'; \
 	check sanitize TESTS='$(REPLIES_SOAK)'; \
 	check lint; \
 	check valkey VALKEY_TESTS='$(VALKEY_SAMPLE)'; \
@@ -425,11 +426,12 @@ $(BUILD)/fuzz/%: t/fuzz/%.c $(wildcard t/fuzz/*.h src/*/*.[ch] src/*/*/*.[ch]) \
 	    -lcrypto -lhiredis -lprotobuf-c -lz -lzstd -o $@
 
 
-soak: install-test $(MODULE)
+soak: install-test $(MODULE) queuectl
 	@export TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)' \
 	        NGX_QUEUES_SEED=$${NGX_QUEUES_SEED:-random}; \
 	    t/soak/run && t/soak/push && t/soak/outage && t/soak/workers \
 	    && t/soak/bad_messages && t/soak/backlog && t/soak/replies \
+	    && SOAK_WEBHOOKS=$${SOAK_WEBHOOKS:-400000} perl t/soak/mounts.t \
 	    && t/soak/topology cluster \
 	    && t/soak/topology reshard && t/soak/topology sentinel \
 	    && REDIS_SERVER=$$(t/tools/newer_redis '$(BUILD)') && export REDIS_SERVER \

@@ -12,7 +12,7 @@ ALL_TESTS := $(filter-out t/deb/%,$(call tests,*/* */*/*))
 # third-party nginx modules.
 
 TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
-    docs/cli_docs docs/shapes docs/run docs/examples docs/backup docs/harness \
+    docs/cli_docs docs/shapes docs/run docs/examples docs/backup* docs/harness \
     docs/openapi pubsub/grpc_* compat/grpc \
     admin/prometheus pubsub/*client pubsub/push_oidc push/clients \
     push/location_modules \
@@ -109,13 +109,14 @@ VALKEY_SAMPLE := $(call tests,redis/acl redis/replicas redis/libraries \
 
 MODEL_TESTS := $(call tests,engine/queue/model queen/histories)
 
-# "make release-test" runs these instead of CI: the topology, backlog, replies and
-# reloads soaks, and upgrades from the releases before the last.
+# "make release-test" runs these instead of CI: the topology, backlog, mounts,
+# replies and reloads soaks, and upgrades from the releases before the last.
 
 TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
     redis/fencing_quorum)
 
 BACKLOG_SOAK := $(call tests,soak/backlog)
+MOUNTS_SOAK  := $(call tests,soak/mounts)
 REPLIES_SOAK := $(call tests,soak/replies soak/reloads)
 
 OLD_UPGRADE_TESTS := $(filter-out t/compat/0.4.0/%, \
@@ -129,8 +130,8 @@ SENDER_TESTS := $(call tests,enqueue/senders_client)
 # run with and without sanitizers, and every other file runs once.
 
 CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS) \
-                         $(BACKLOG_SOAK) $(REPLIES_SOAK) $(SENDER_TESTS), \
-                         $(ALL_TESTS))
+                         $(BACKLOG_SOAK) $(MOUNTS_SOAK) $(REPLIES_SOAK) \
+                         $(SENDER_TESTS), $(ALL_TESTS))
 
 CI_SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(CI_TESTS))
 CI_REMAINING := $(filter-out $(QUICK_TESTS) $(CI_SANITIZED),$(CI_TESTS))
