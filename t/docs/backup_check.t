@@ -13,6 +13,7 @@ use Test::More;
 use NgxQueues::Process qw/reap slurp spawn spurt temp_dir/;
 use NgxQueues::RedisServer;
 
+my $script = "$NgxQueues::Process::top/docs/examples/systemd/queues-backup";
 my $dir = temp_dir();
 my ($backlog, $backups) = ("$dir/backlog", "$dir/backups");
 my $redis = NgxQueues::RedisServer->new;
@@ -36,7 +37,7 @@ sub backup {
     my $status = reap(spawn({ out => $out, env => {
         REDIS_SOCKET => $redis->socket, REDIS_CHECK_RDB => 'true',
         BACKLOG_DIR => $backlog, %env,
-    } }, "$NgxQueues::Process::top/docs/examples/systemd/queues-backup", $backups, 1), 60);
+    } }, $script, $backups, 1), 60);
 
     return ($status >> 8) . ' ' . slurp($out);
 }
@@ -71,7 +72,7 @@ is(join(' ', map { s{.*/}{}r } glob "$backups/*.backlog/*"), 'acme id id.org',
    'without the tokens and the probe');
 
 unlink "$backlog/acme/shop/b2/f2";
-is_rejected(qr{/acme/shop/b2 is missing or empty}, 'a closed folder without its survivor');
+is_rejected(qr{/acme/shop/b2 is missing or empty}, 'a folder without its survivor');
 
 create_files('acme/shop/b2/f2');
 remove_tree("$backlog/acme/shop/b1");

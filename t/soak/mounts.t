@@ -170,7 +170,8 @@ sub expect_findings {
 
     my $found;
 
-    wait_at_most { ($found = backlog_findings($node)) eq $expected or !sleep 1 } $PATIENCE;
+    wait_at_most { ($found = backlog_findings($node)) eq $expected or !sleep 1 }
+        $PATIENCE;
 
     return is($found, $expected, "node $node: $name");
 }
@@ -304,7 +305,8 @@ END {
 alarm 0;                # the duration depends on the size, and every wait has a limit
 Test::More->builder->output->autoflush(1);
 
-plan skip_all => 'bindfs is not installed' if !any { -x "$_/bindfs" } split /:/, $ENV{PATH};
+plan skip_all => 'bindfs is not installed'
+    if !any { -x "$_/bindfs" } split /:/, $ENV{PATH};
 eval { mount_all() } or plan skip_all => $@ =~ s/\s+/ /gr;
 
 start_nodes();
