@@ -493,7 +493,8 @@ return {
     { name = 'maintain', module = 'maintenance.maintain', flags = ALLOW_OOM,
       args = 'holder steps:uint history:flag? used:flag? ...',
       reply = [[leased:flag next:int active:int
-                directories{ id bytes:uint is_held:flag has_removals:flag }]] },
+                directories{ id bytes:uint is_held:flag has_removals:flag
+                             loss_age:int }]] },
     { name = 'folders_remove', module = 'maintenance.cleanup', flags = ALLOW_OOM,
       args = 'directory keep:uint>=0 removed{ folder survivors bytes:uint>=0 }0-100',
       reply = 'folders{ folder survivors }' },

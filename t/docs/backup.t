@@ -9,6 +9,7 @@ use strict;
 use warnings;
 
 use File::Path 'remove_tree';
+use List::Util 'uniq';
 use Test::More;
 
 use NgxQueues::Docs 'block';
@@ -175,6 +176,48 @@ for my $way (qw/snapshot file/) {
     is(bodies($queue), 'new', 'a restart keeps it');
 }
 
+# The page's steps after the loss of the directory, of Redis, and of both
+
+sub queuectl {
+    my ($name, $commands) = @_;
+
+    return $e->script($name, "export QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=\$KEY\n"
+                             . "PATH=\$PATH:$top/build\n$commands");
+}
+
+sub step { return block('docs/operate/backup.md', $_[0]) }
+
+for my $lost (qw/directory redis both/) {
+    my $queue = "lost-$lost";
+    my ($saved, $later) = map { $_ x 600 } qw/s l/;
+
+    call('queues', qq({"name":"$queue-dead"}));
+    call('queues', qq({"name":"$queue","redrivePolicy":
+                       {"deadLetterQueueId":"$queue-dead","maxReceiveCount":5}}));
+    call("queues/$queue/messages", qq({"body":"$saved"}));
+    is(backup("$e->{dir}/backup.out"), 0, "$lost: the backup")
+        or diag(slurp("$e->{dir}/backup.out"));
+    call("queues/$queue/messages", qq({"body":"$later"}));
+
+    $e->kill('redis') if $lost ne 'directory';
+
+    if ($lost ne 'redis') {
+        remove_tree($backlog);
+        $e->script('restore the directory', step(qr/\.backlog/));
+    }
+
+    $e->script('restore Redis', step(qr/appendonly no/)) if $lost ne 'directory';
+    $e->nginx_start('nginx') if $lost ne 'redis';
+    queuectl('finish the restore', step(qr/backlog adopt/));
+
+    is(bodies($queue), $saved, "$lost: the saved message is delivered");
+    is($e->curl("$P/queues/$queue-dead", @key)->{json}{counts}{visible},
+       $lost eq 'directory' ? 1 : 0,
+       'the later one is a dead letter if Redis still has it');
+    unlike(queuectl('doctor', "queuectl doctor || true\n"),
+           qr/backlog_(?:path|unshared|foreign)/, 'the directory is sound');
+}
+
 # old copies go
 
 my ($first) = glob "$backups/*.rdb";
@@ -187,7 +230,7 @@ is(scalar @left, 2, 'the last two stay');
 ok(!-e $first, 'the first is gone');
 is_deeply([glob "$backups/*.backlog"], [map { s/rdb$/backlog/r } @left],
           'and so is its copy of the directory');
-is(join(' ', map { (stat)[3] } glob "$backups/*.backlog/acme/shop/*/*"), '2 2 2 2',
+is(join(' ', uniq map { (stat)[3] } glob "$backups/*.backlog/acme/shop/*/*"), '2',
    'the two copies share their files');
 
 isnt(backup("$e->{dir}/slow.out", BACKLOG_KEEP => 0), 0, 'a backup that outlasts keep fails');

@@ -79,6 +79,34 @@ groups:
           summary: "{{ $labels.instance }} cannot use its backlog directory"
           description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause."
 
+      - alert: QueuesBacklogUnshared
+        expr: queues_redis_risk{check="backlog_unshared"} == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The backlog directory of {{ $labels.instance }} lacks another node's writes"
+          description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix."
+
+      - alert: QueuesBacklogNeedsAttention
+        expr: queues_redis_risk{check=~"backlog_foreign|backlog_full|backlog_forgotten"} == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backlog directory of {{ $labels.instance }} fails the check {{ $labels.check }}"
+          description: "Files are not removed, or a project is at max_size and its new messages fill Redis. Run 'queuectl doctor' for the fix."
+
+      # At the reserve, which is at most 65,536 inodes, QueuesBacklogPathFailing fires.
+      - alert: QueuesBacklogInodesRunOut
+        expr: predict_linear(queues_backlog_free_inodes[1h], 6 * 3600) < 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backlog directory of {{ $labels.instance }} will run out of inodes within 6 hours"
+          description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis."
+
       - alert: QueuesBacklogBodyLost
         expr: increase(queues_backlog_errors_total{reason="lost"}[15m]) > 0
         labels:
@@ -122,7 +150,7 @@ groups:
 
       # Every other check, except the notes and those with a rule of their own.
       - alert: QueuesRedisRisk
-        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|backlog_path|disk_error|eviction|partial_wait|min_replicas|low_quorum"} == 1
+        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|backlog_.*|disk_error|eviction|partial_wait|min_replicas|low_quorum"} == 1
         for: 2m
         labels:
           severity: warning

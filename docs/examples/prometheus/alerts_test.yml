@@ -746,3 +746,39 @@ tests:
               description: "If the provider sent them, check the secret file and the clock. Some providers do not retry."
       - alertname: QueuesSignaturesRejected
         eval_time: 15m
+
+  - name: the backlog directory is unshared, full and short of inodes
+    interval: 1m
+    input_series:
+      - series: queues_redis_risk{instance="a", check="backlog_unshared"}
+        values: 1x30
+      - series: queues_redis_risk{instance="a", check="backlog_full"}
+        values: 1x30
+      - series: queues_backlog_free_inodes{instance="a"}
+        values: 200000-1000x30
+      - series: queues_backlog_free_inodes{instance="steady"}
+        values: 200000x30
+    alert_rule_test:
+      - alertname: QueuesRedisRisk
+        eval_time: 3m
+      - alertname: QueuesBacklogUnshared
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a, check: backlog_unshared }
+            exp_annotations:
+              summary: "The backlog directory of a lacks another node's writes"
+              description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix."
+      - alertname: QueuesBacklogNeedsAttention
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, check: backlog_full }
+            exp_annotations:
+              summary: "The backlog directory of a fails the check backlog_full"
+              description: "Files are not removed, or a project is at max_size and its new messages fill Redis. Run 'queuectl doctor' for the fix."
+      - alertname: QueuesBacklogInodesRunOut
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: "The backlog directory of a will run out of inodes within 6 hours"
+              description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis."

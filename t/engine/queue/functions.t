@@ -47,6 +47,7 @@ subtest 'library' => sub {
         run_now => 'allow-oom', message_run_now => 'allow-oom',
         peek => 'no-writes', redrive => '', maintain => 'allow-oom',
         folders_remove => 'allow-oom', nodes_compare => 'allow-oom',
+        folders_unknown => 'no-writes', folders_held => 'no-writes',
         project_note => 'allow-oom', project_due => 'no-writes',
         known_note => 'allow-oom', known_list => 'no-writes',
         known_forget => 'allow-oom', metrics_queues => 'allow-oom',

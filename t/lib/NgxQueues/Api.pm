@@ -114,7 +114,7 @@ sub read_monitor {
 
         $monitor->{coalesced} += $requests - 1;
         $monitor->{foreground}{$root} += $requests
-            if $function !~ /_(?:maintain|folders_remove|push_sync)\z/;
+            if $function !~ /_(?:maintain|folders_remove|folders_unknown|push_sync)\z/;
     }
 
     return;

@@ -14,7 +14,7 @@ my @elsewhere = (
          qw/one-server tls-http2 several-nodes two-hosts systemd/),
     ['docs/security.md', 'sh', qr/head -n -1|worker(?:-new)?\.key/, 't/docs/examples.t'],
     ['docs/operate/backup.md', 'sh',
-     qr/appendonly no|rewrite-percentage 0|appendonlydir|\.backlog/, 't/docs/backup.t'],
+     qr/appendonly no|rewrite-percentage 0|appendonlydir|\.backlog|backlog adopt/, 't/docs/backup.t'],
     ['docs/operate/cluster.md', 'sh', qr/--cluster import/, 't/compat/data.t'],
     ['docs/operate/cluster.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
     ['docs/security.md', 'redis', qr/^ACL SETUSER/, 't/redis/acl.t'],
