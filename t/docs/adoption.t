@@ -61,7 +61,7 @@ sh('creates the queue', <<'END' . $create);
 api() { curl -fsS -H "Authorization: Bearer $QUEUES_KEY" -H 'Content-Type: application/json' "$@"; }
 END
 
-my $queue = NgxQueues::Queue->existing($server, 'o/p', 'emails');
+my $queue = NgxQueues::Queue->existing($server, 'o/p', 'migrated');
 
 sub move {
     my ($file, $pattern, %urls) = @_;

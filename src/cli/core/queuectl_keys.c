@@ -38,9 +38,9 @@ const queuectl_command_t  queuectl_keys_commands[] = {
       "only once.\n\n"
       "With --sqs, the line is for the queues_sqs_credentials file and\n"
       "contains the secret. --secret-file writes an AWS credentials file.\n\n"
-      "  queuectl keys create worker --permissions 'queues.messages.*' "
+      "  queuectl keys create worker --permissions queues.messages.receive "
       "--resources 'acme/shop/*'\n"
-      "  queuectl keys create worker --permissions 'queues.messages.*' "
+      "  queuectl keys create worker --permissions queues.messages.receive "
       "--resources 'acme/shop/*' \\\n"
       "      --secret-file worker.key >> queues.keys\n",
       queuectl_keys_create_flags, queuectl_keys_create },
