@@ -52,9 +52,9 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
 
     [NGX_QUEUES_CHECK_BACKLOG_UNSHARED] = {
         ngx_string("backlog_unshared"), NGX_QUEUES_LEVEL_ERROR,
-        "the nodes do not share the directory, or it is a copy; messages whose "
-        "files are not here wait, new ones stay in Redis, and no folder is "
-        "removed",
+        "the nodes do not share the directory, or it is a copy; receives that "
+        "reach a missing file fail, new messages stay in Redis, and no folder "
+        "is removed",
         "copy all nodes' files into one directory and mount it on every node; "
         "if it was restored and no other copy is left, run \"queuectl backlog "
         "adopt\"" },
@@ -79,11 +79,11 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         ngx_string("backlog_full"), NGX_QUEUES_LEVEL_WARN,
         "its new messages stay in Redis",
         "raise \"max_size=\" of \"queues_backlog\", or drain the project's "
-        "queues and dead-letter queues" },
+        "queues and dead-letter queues, which frees space after \"keep=\"" },
 
     [NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN] = {
         ngx_string("backlog_forgotten"), NGX_QUEUES_LEVEL_WARN,
-        "they take up space and keep old message contents",
+        "forgotten files take up space and keep old message contents",
         "make sure that Redis has the right data, and run \"queuectl backlog "
         "check --remove\"" },
 

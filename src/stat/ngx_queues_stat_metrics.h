@@ -202,6 +202,7 @@ typedef enum {
     NGX_QUEUES_STAT_FAULT_UNSHARED,
     NGX_QUEUES_STAT_FAULT_FOREIGN,
     NGX_QUEUES_STAT_FAULT_LOSS,
+    NGX_QUEUES_STAT_FAULT_MISSING,
     NGX_QUEUES_STAT_FAULT_FULL,
     NGX_QUEUES_STAT_FAULT_FORGOTTEN,
     NGX_QUEUES_STAT_NFAULTS
@@ -236,6 +237,7 @@ typedef struct {
     ngx_uint_t                    is_unshared;
     ngx_uint_t                    is_slow;          /* a write timed out */
     ngx_uint_t                    has_failed;       /* many reads failed */
+    ngx_msec_t                    recovered_at;     /* from that; 0: never */
 
     ngx_msec_t                    unreadable_at;
     uint32_t                      unreadable_root;  /* a hash */

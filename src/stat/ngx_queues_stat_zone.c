@@ -94,28 +94,33 @@ ngx_queues_stat_init_tables(ngx_queues_stat_zone_t *z, ngx_shm_zone_t *zone)
     qmcf = zone->data;
     shpool = (ngx_slab_pool_t *) zone->shm.addr;
 
-    /* most of the zone, and the rest is enough for what else is in it */
-
-    size = NGX_QUEUES_STAT_RATE_WAYS * sizeof(ngx_queues_stat_slot_t);
-
-    z->nsets = zone->shm.size / 8 * 5 / size;
-    z->slots = ngx_slab_calloc(shpool, z->nsets * size);
-
     z->nworkers = zone->shm.size / NGX_QUEUES_STAT_PER_WORKER;
 
     z->workers = ngx_slab_calloc(shpool, z->nworkers
                                          * sizeof(ngx_queues_stat_worker_t));
 
-    if (z->slots == NULL || z->workers == NULL
-        || RAND_bytes(z->secret, NGX_QUEUES_BASE_SIPHASH_KEY) != 1)
-    {
-        return NGX_ERROR;
-    }
-
     size = offsetof(ngx_queues_stat_counters_t, operations)
            + qmcf->operations * sizeof(ngx_queues_stat_operation_t);
 
     z->copy_size = ngx_align(size, ngx_pagesize);
+
+    if (z->workers == NULL || shpool->pfree * ngx_pagesize <= z->copy_size) {
+        return NGX_ERROR;
+    }
+
+    /* most of the zone, but the smallest must still fit the counters */
+
+    size = NGX_QUEUES_STAT_RATE_WAYS * sizeof(ngx_queues_stat_slot_t);
+
+    z->nsets = ngx_min(zone->shm.size / 8 * 5,
+                       shpool->pfree * ngx_pagesize - z->copy_size) / size;
+    z->slots = ngx_slab_calloc(shpool, z->nsets * size);
+
+    if (z->slots == NULL
+        || RAND_bytes(z->secret, NGX_QUEUES_BASE_SIPHASH_KEY) != 1)
+    {
+        return NGX_ERROR;
+    }
 
     /* as many copies as there is room for: a node of one worker needs one */
 

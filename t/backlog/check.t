@@ -253,7 +253,7 @@ subtest 'an emptied Redis' => sub {
     like(backlog($server, qw/check --remove --yes/),
          qr/\A1 .*Redis was restored or emptied.*backlog adopt/s, 'and adoption');
 
-    ok(wait_for(sub { backlog($server, qw/adopt --yes/) =~ /\A0 .*dropped [1-9]/ }),
+    ok(wait_for(sub { backlog($server, qw/adopt --yes/) =~ /\A0 .*dismissed [1-9]/ }),
        'adoption drops the old token');
     like(backlog($server, qw/check --remove --yes/), qr/\A1 .*Retry in two minutes/s,
          'removal then waits for proof');

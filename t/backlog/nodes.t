@@ -100,6 +100,11 @@ subtest 'the project is at max_size' => sub {
 
 subtest 'the files are missing' => sub {
     $queue->lose(qw/a1 a2/);
+
+    # A new worker compares the directory with Redis immediately.
+    unlink glob "$dir/o/p/*/*";
+    reload(backlog($dir));
+    reports('backlog_loss, backlog_loss', 'an empty folder is reported without a receive');
     wait_for { $queue->post('/messages/receive', {})->{status} == 200 };
     reports('backlog_loss, backlog_loss', 'both nodes report the loss');
     is(doctors(), '1 1', 'and so does doctor');

@@ -125,6 +125,16 @@ subtest 'the directory is restored under a running node' => sub {
     reports('backlog_loss', 'which is the only finding', $first);
 };
 
+subtest 'a lost mount uncovers a directory with the same id' => sub {
+    $queue->add('e1');
+    rename $dir, "$dir.mounted" or die "rename: $!\n";
+    mkdir $dir or die "mkdir: $!\n";
+    copy_files("$dir.mounted/id", $dir);
+
+    $queue->send('e' x 600);
+    is(join(' ', glob "$dir/o/p/*/*"), '', 'a send writes no file there');
+};
+
 is_deeply([ grep { $_->{thread} eq 'main' && $_->{pid} != $first->pid }
             $disk->calls(all => 1) ], [], 'no main thread of a worker did I/O');
 

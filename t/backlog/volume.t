@@ -68,6 +68,26 @@ for my $case (['', EIO], ['.fifo', ESTALE]) {
     };
 }
 
+subtest 'many bad files on a volume that works' => sub {
+    my %earlier = map { $_ => 1 } glob "$dir/o/p/*/*";
+    my $queue = queue()->add(map { "a$_" } 10 .. 59);
+    my $receive = sub { $queue->post('/messages/receive', { maxMessages => 10 }) };
+    my $response;
+
+    $disk->fail(read => s{^\Q$dir\E/}{}r, EIO) for grep { !$earlier{$_} } glob "$dir/o/p/*/*";
+    $queue->add('b1');
+
+    wait_at_most { ($response = $receive->())->{json}{messages}[0] } 20;
+    is(labels(@{ $response->{json}{messages} }), 'b1', 'the intact message is delivered');
+
+    $server->redis->advance(31);
+    is(join(' ', map { $receive->()->{status} } 1 .. 3), '200 200 200',
+       'their next failure stops no receive');
+
+    $disk->release;
+    ok((wait_for { backlog_findings($server) eq 'none' }), 'the finding ends');
+};
+
 subtest 'a tenth of the inodes stays free' => sub {
     my $queue = queue();
     my $metrics = NgxQueues::Metrics->new($server->client);

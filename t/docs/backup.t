@@ -181,8 +181,8 @@ for my $way (qw/snapshot file/) {
 sub queuectl {
     my ($name, $commands) = @_;
 
-    return $e->script($name, "export QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=\$KEY\n"
-                             . "PATH=\$PATH:$top/build\n$commands");
+    return $e->script($name, "export QUEUES_URL=http://127.0.0.1:${\ $e->port(8080)} "
+                             . "QUEUES_KEY=\$KEY\nPATH=\$PATH:$top/build\n$commands");
 }
 
 sub step { return block('docs/operate/backup.md', $_[0]) }
@@ -195,10 +195,13 @@ for my $lost (qw/directory redis both/) {
     call('queues', qq({"name":"$queue","redrivePolicy":
                        {"deadLetterQueueId":"$queue-dead","maxReceiveCount":5}}));
     call("queues/$queue/messages", qq({"body":"$saved"}));
-    is(backup("$e->{dir}/backup.out"), 0, "$lost: the backup")
+
+    # It fails until maintenance has released the folders of the lost messages.
+    ok(wait_for(sub { backup("$e->{dir}/backup.out") == 0 }, 90), "$lost: the backup")
         or diag(slurp("$e->{dir}/backup.out"));
     call("queues/$queue/messages", qq({"body":"$later"}));
 
+    remove_tree("$e->{dir}/var/lib/redis.lost");
     $e->kill('redis') if $lost ne 'directory';
 
     if ($lost ne 'redis') {
@@ -216,6 +219,10 @@ for my $lost (qw/directory redis both/) {
        'the later one is a dead letter if Redis still has it');
     unlike(queuectl('doctor', "queuectl doctor || true\n"),
            qr/backlog_(?:path|unshared|foreign)/, 'the directory is sound');
+
+    queuectl('delete the lost messages',
+             "queuectl --project acme/shop queues delete $queue --yes\n"
+             . "queuectl --project acme/shop queues delete $queue-dead --yes\n");
 }
 
 # old copies go

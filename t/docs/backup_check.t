@@ -79,6 +79,9 @@ remove_tree("$backlog/acme/shop/b1");
 is_rejected(qr{/acme/shop/b1 is missing or empty}, 'a missing folder');
 
 create_files('acme/shop/b1/f1');
+$redis->command('HSET', 'ngxq:{acme/shop}:bh', b1 => '40960 1000 7,900,1000');
+is_rejected(qr{/acme/shop/b1 lacks over a tenth}, 'a folder with one of ten files');
+
 spurt("$backlog/id", "00000000\n");
 is_rejected(qr/the id "00000000" instead of "5f3a9c01"/, 'another id');
 

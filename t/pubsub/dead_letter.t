@@ -132,12 +132,13 @@ my $attempts = 0;
 for (1 .. 8) {
     ($m) = $p->pull('mine', 1, wait => 1);
     $attempts = $m->{deliveryAttempt};
-    $p->modify('mine', 0, $m);
+    $p->modify('mine', $_ < 8 ? 0 : 600, $m);   # or it could move before morgue2 exists
 }
 
 is($attempts, 8, 'it goes on being delivered');
 $p->topic('dead');
 $p->sub('morgue2', 'dead');
+$p->modify('mine', 0, $m);
 wait_for {
     ($m) = $p->pull('mine', 1);
     $p->modify('mine', 0, $m) if $m;

@@ -108,7 +108,7 @@ ngx_queues_api_backlog_report_adoption(ngx_queues_api_t *api,
     if (verdict->unseen) {
         ngx_queues_api_backlog_reject(api,
             "This node's backlog directory lacks the latest writes of running "
-            "nodes (nodes: %uL; other tokens dropped: %uL). Mount one "
+            "nodes (%uL of them; %uL others were dismissed). Mount one "
             "directory on every node, or stop the nodes that have another. If "
             "a node has just started or stopped, retry in a minute.",
             verdict->unseen, verdict->dropped);

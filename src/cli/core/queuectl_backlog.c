@@ -53,7 +53,7 @@ const queuectl_command_t  queuectl_backlog_commands[] = {
     { "backlog", "adopt", "", 0, 0, QUEUECTL_ENDPOINT|QUEUECTL_KEY,
       "Declare that only this deployment uses the backlog directory",
       "Run it after you restore or replace Redis or the directory, if doctor\n"
-      "reports backlog_foreign or backlog_unshared. It drops the tokens of\n"
+      "reports backlog_foreign or backlog_unshared. It dismisses the\n"
       "nodes that Redis does not know, and of stopped nodes whose writes are\n"
       "not in the directory. Nodes then delete unused folders again, and\n"
       "messages whose files are missing count as lost.\n\n"
@@ -352,7 +352,7 @@ queuectl_backlog_adopt(queuectl_t *q)
         queuectl_out_json(response.json);
 
     } else if (rc == QUEUECTL_OK) {
-        printf("Adopted the backlog directory, and dropped %lld token%s.\n",
+        printf("Adopted the backlog directory, and dismissed %lld node%s.\n",
                dropped, dropped == 1 ? "" : "s");
     }
 

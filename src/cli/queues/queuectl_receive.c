@@ -276,10 +276,17 @@ queuectl_receive_call(queuectl_t *q, queuectl_receive_t *re, int *n)
     /* older servers reject "ack", and a rate limit must not delay the acks */
 
     if (rc != QUEUECTL_OK && re->printed.n) {
-        queuectl_http_free(&a);
         re->separate = 1;
 
         rc = queuectl_receive_ack(q, re, QUEUECTL_OK);
+
+        /* a receive that fails can have applied the acks, which are now stale */
+
+        if (rc != QUEUECTL_OK && a.status == 503) {
+            rc = queuectl_http_failed(q, &a);
+        }
+
+        queuectl_http_free(&a);
 
         if (rc != QUEUECTL_OK || queuectl_interrupts()) {
             return rc;

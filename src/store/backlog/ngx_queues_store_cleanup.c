@@ -277,8 +277,8 @@ ngx_queues_cleanup_inspect_loss(const ngx_str_t *name, int64_t age)
     if (age >= 0 && age < ngx_min(uptime, NGX_QUEUES_CLEANUP_NEW_LOSS)) {
         ngx_queues_fault_raise(NGX_QUEUES_STAT_FAULT_LOSS, 0,
                                "project \"%V\" has lost the content of "
-                               "messages, which the error log of the node that "
-                               "received them names", name);
+                               "messages (their ids are in a node's error log)",
+                               name);
     }
 }
 
@@ -314,7 +314,8 @@ ngx_queues_cleanup_inspect(const ngx_str_t *root,
                                &directory->id,
                                ngx_queues_conf_backlog_path()
                                ? "this node's directory has another id"
-                               : "this node has no \"queues_backlog_path\"");
+                               : "this node has no \"queues_backlog_path\" "
+                                 "(add that directive)");
     }
 
     if (policy && policy->disk

@@ -6,6 +6,7 @@
  */
 
 #include "ngx_queues_store_files_io.h"
+#include "ngx_queues_store_tokens.h"
 
 #include <sys/statvfs.h>
 
@@ -304,6 +305,13 @@ ngx_queues_files_write_items(ngx_queues_files_task_t *task, ngx_fd_t directory)
     ngx_uint_t  i;
 
     if (ngx_queues_files_measure(task, directory) != NGX_OK) {
+        return;
+    }
+
+    /* what a lost mount uncovers can have the same id */
+
+    if (!ngx_queues_token_is_present(task, directory)) {
+        task->outcome.cause = NGX_QUEUES_FILES_UNANNOUNCED;
         return;
     }
 

@@ -346,6 +346,9 @@ ngx_queues_files_op_post(ngx_queues_files_op_t *op)
 
     for (i = 0; i < op->ntasks; i++) {
         task = op->tasks[i];
+        task->token = ngx_queues_stat_node->volume.token;
+        task->stamp = ngx_queues_stat_node->volume.written;
+
         cause = ngx_queues_files_admit(task);
 
         if (cause != NGX_QUEUES_FILES_SUCCESS) {
@@ -503,8 +506,8 @@ ngx_queues_files_op_finish(void *data, const ngx_queues_nodes_verdict_t *verdict
 
         ngx_memzero(&result, sizeof(ngx_queues_file_t));
 
-        ngx_queues_files_report(task, &outcome, &result);
         ngx_queues_volume_observe(task, &outcome);
+        ngx_queues_files_report(task, &outcome, &result);
 
         for (k = 0; k < task->n; k++) {
             file = &op->files[n++];

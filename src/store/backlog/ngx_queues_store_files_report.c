@@ -62,7 +62,8 @@ static const ngx_queues_files_cause_t  ngx_queues_files_causes[] = {
 
     [NGX_QUEUES_FILES_FAILED_VOLUME] = {
         NGX_QUEUES_FILE_NO_DIRECTORY, NGX_QUEUES_FILES_REPORTED,
-        "the backlog directory's volume has failed" },
+        "the backlog directory's volume has failed; \"queuectl doctor\" gives "
+        "the cause" },
 
     [NGX_QUEUES_FILES_UNANNOUNCED] = {
         NGX_QUEUES_FILE_NO_DIRECTORY, NGX_QUEUES_FILES_REPORTED,

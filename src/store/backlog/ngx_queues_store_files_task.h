@@ -110,6 +110,8 @@ struct ngx_queues_files_task_s {
     ngx_queues_conf_backlog_path_t  *conf;
     ngx_uint_t                       n;
     ngx_flag_t                       parents_synced;
+    uint64_t                         token;     /* of a write: this node's, */
+    uint64_t                         stamp;     /* and its last stamp */
     u_char                           id[NGX_QUEUES_BASE_DIRECTORY_LEN];
 
     /* below the directory: a file to read or discard, or else a folder */

@@ -1,12 +1,13 @@
 
 /*
- * The finding backlog_forgotten.  Worker 0 looks for forgotten folders once a
- * minute.  In between it watches one of them, so that the finding ends soon after
- * any node has removed them.
+ * Worker 0 looks for forgotten and missing folders once a minute, and reports
+ * them.  In between it watches a forgotten one, so that the finding ends soon
+ * after any node has removed them.
  */
 
 #include "ngx_queues_store_survey_io.h"
 #include "ngx_queues_store_faults.h"
+#include "ngx_queues_store_nodes.h"
 #include "../../net/ngx_queues_net_event.h"
 
 
@@ -23,6 +24,7 @@ typedef struct {
     uint64_t                    folders;
     uint64_t                    measured;
     uint64_t                    bytes;      /* of those that were measured */
+    uint64_t                    missing;
 } ngx_queues_forgotten_totals_t;
 
 
@@ -61,6 +63,17 @@ ngx_queues_forgotten_report(const ngx_queues_forgotten_totals_t *totals)
 
     static const char *const  units[] = { "KiB", "MiB", "GiB", NULL };
 
+    if (totals->missing) {
+        ngx_queues_fault_raise(NGX_QUEUES_STAT_FAULT_MISSING, 0,
+                               "\"%V\" lacks %uL folder%s that messages need, "
+                               "which \"queuectl backlog check\" lists",
+                               &ngx_queues_conf_backlog_path()->name,
+                               totals->missing, totals->missing == 1 ? "" : "s");
+
+    } else {
+        ngx_queues_fault_clear(NGX_QUEUES_STAT_FAULT_MISSING, 0);
+    }
+
     if (totals->measured == 0) {
         ngx_queues_fault_clear(NGX_QUEUES_STAT_FAULT_FORGOTTEN, 0);
         return;
@@ -88,6 +101,18 @@ ngx_queues_forgotten_count(ngx_queues_survey_t *survey)
 
     ngx_uint_t  i;
 
+    /* files in another directory have their own finding */
+
+    if (survey->batch->position.phase != NGX_QUEUES_SURVEY_FORGOTTEN) {
+        if (ngx_queues_text_is(ngx_queues_files_directory_id(),
+                               (char *) survey->directory))
+        {
+            totals->missing += survey->batch->n;
+        }
+
+        return;
+    }
+
     if (survey->measured && ngx_queues_forgotten.watched == NULL) {
         ngx_queues_forgotten.watched = ngx_queues_survey_single(survey->batch, 0);
     }
@@ -109,10 +134,17 @@ ngx_queues_forgotten_stepped(ngx_queues_survey_t *survey)
 {
     ngx_queues_forgotten_t *state = &ngx_queues_forgotten;
 
+    ngx_queues_survey_phase_e  end;
+
+    /* a node that has never had files need not ask about every project */
+
+    end = ngx_queues_nodes_is_announced() ? NGX_QUEUES_SURVEY_FINISHED
+                                          : NGX_QUEUES_SURVEY_MISSING;
+
     if (survey->problem == NULL && state->is_active && !ngx_exiting) {
         ngx_queues_forgotten_count(survey);
 
-        if (survey->batch->position.phase != NGX_QUEUES_SURVEY_FORGOTTEN) {
+        if (survey->batch->position.phase >= end) {
             ngx_queues_forgotten_report(&state->totals);
             state->due = ngx_current_msec + NGX_QUEUES_FORGOTTEN_INTERVAL;
 

@@ -176,12 +176,15 @@ ngx_queues_nodes_report(const ngx_queues_nodes_verdict_t *verdict)
 {
     ngx_str_t *path = &ngx_queues_conf_backlog_path()->name;
 
-    ngx_queues_stat_node->volume.is_unshared = verdict->is_unshared;
+    if (verdict->is_unshared || verdict->unseen == 0) {
+        ngx_queues_stat_node->volume.is_unshared = verdict->is_unshared;
+    }
 
     if (verdict->is_unshared) {
         ngx_queues_fault_raise(NGX_QUEUES_STAT_FAULT_UNSHARED, 0,
                                "\"%V\" lacks the latest writes of %uL running "
-                               "or stopped nodes", path, verdict->unseen);
+                               "or stopped node%s", path, verdict->unseen,
+                               verdict->unseen == 1 ? "" : "s");
 
     } else if (verdict->unseen == 0) {
         ngx_queues_fault_clear(NGX_QUEUES_STAT_FAULT_UNSHARED, 0);
@@ -189,8 +192,9 @@ ngx_queues_nodes_report(const ngx_queues_nodes_verdict_t *verdict)
 
     if (verdict->foreign) {
         ngx_queues_fault_raise(NGX_QUEUES_STAT_FAULT_FOREIGN, 0,
-                               "\"%V\" has writes of %uL nodes that this Redis "
-                               "has not recorded", path, verdict->foreign);
+                               "\"%V\" has writes of %uL node%s that this Redis "
+                               "has not recorded", path, verdict->foreign,
+                               verdict->foreign == 1 ? "" : "s");
 
     } else {
         ngx_queues_fault_clear(NGX_QUEUES_STAT_FAULT_FOREIGN, 0);
@@ -303,6 +307,7 @@ ngx_queues_nodes_listed(void *data, ngx_queues_file_t *result, ngx_uint_t n)
     /* the old token then counts as that of a stopped node */
 
     if (ngx_queues_token_is_stale(own_stamp, round->previous)) {
+        volume->is_unshared = 1;
         ngx_queues_nodes_replace_token(round->token);
         ngx_queues_nodes_repeat(round);
         return;

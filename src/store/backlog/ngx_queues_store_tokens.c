@@ -98,6 +98,27 @@ ngx_queues_tokens_open(ngx_fd_t directory)
 }
 
 
+ngx_uint_t
+ngx_queues_token_is_present(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    ngx_fd_t            folder;
+    ngx_int_t           rc;
+    ngx_queues_token_t  token;
+
+    folder = ngx_queues_tokens_open(directory);
+    if (folder == -1) {
+        return 0;
+    }
+
+    ngx_sprintf(token.name, "%016xL%Z", task->token);
+
+    rc = ngx_queues_token_read(folder, &token);
+    ngx_queues_files_close(folder);
+
+    return rc == NGX_OK && !ngx_queues_token_is_stale(token.stamp, task->stamp);
+}
+
+
 void
 ngx_queues_tokens_renew(ngx_queues_files_task_t *task, ngx_fd_t directory)
 {

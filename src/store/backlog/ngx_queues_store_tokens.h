@@ -48,6 +48,10 @@ typedef struct {
 
 ngx_uint_t ngx_queues_token_is_name(const u_char *name);
 
+/* Whether the directory has the token of a write, with its stamp. */
+ngx_uint_t ngx_queues_token_is_present(ngx_queues_files_task_t *task,
+    ngx_fd_t directory);
+
 /* The work of two tasks, whose states are a renewal and a listing. */
 void ngx_queues_tokens_renew(ngx_queues_files_task_t *task, ngx_fd_t directory);
 void ngx_queues_tokens_list(ngx_queues_files_task_t *task, ngx_fd_t directory);

@@ -10,6 +10,7 @@
 
 
 #define NGX_QUEUES_VOLUME_FAILED_READS  8
+#define NGX_QUEUES_VOLUME_TRUSTED       60000   /* ms after a recovery */
 
 #define NGX_QUEUES_VOLUME_PROBE         NGX_QUEUES_FILES_ID ".probe"
 #define NGX_QUEUES_VOLUME_PROBE_SYNCS   5     /* as a folder's first write */
@@ -45,6 +46,20 @@ ngx_queues_volume_admit(ngx_queues_files_kind_e kind)
 }
 
 
+/* If the volume works, bad files must not keep stopping all other reads. */
+
+static ngx_uint_t
+ngx_queues_volume_is_trusted(void)
+{
+    ngx_msec_t  recovered_at = ngx_queues_stat_node->volume.recovered_at;
+
+    return recovered_at
+           && (ngx_msec_int_t) (ngx_current_msec - recovered_at)
+              < NGX_QUEUES_VOLUME_TRUSTED
+           && !ngx_queues_fault_lasts(NGX_QUEUES_STAT_FAULT_TOKEN);
+}
+
+
 static void
 ngx_queues_volume_observe_read(const ngx_queues_files_task_t *task,
     ngx_queues_files_cause_e cause)
@@ -64,7 +79,13 @@ ngx_queues_volume_observe_read(const ngx_queues_files_task_t *task,
 
     ngx_memcpy(failure->path, task->path, sizeof(failure->path));
 
-    if (++failure->streak == NGX_QUEUES_VOLUME_FAILED_READS) {
+    if (!ngx_queues_fault_lasts(NGX_QUEUES_STAT_FAULT_READ)) {
+        ngx_queues_stat_node->volume.recovered_at = 0;      /* a new failure */
+    }
+
+    if (++failure->streak >= NGX_QUEUES_VOLUME_FAILED_READS
+        && (cause == NGX_QUEUES_FILES_TIMEOUT || !ngx_queues_volume_is_trusted()))
+    {
         failure->streak = 0;
         ngx_queues_stat_node->volume.has_failed = 1;
     }
@@ -100,11 +121,12 @@ ngx_queues_volume_observe(const ngx_queues_files_task_t *task,
 
         /* a full or read-only volume must still be drained */
 
-        if (outcome->cause == NGX_QUEUES_FILES_SUCCESS
-            || err == NGX_ENOSPC || err == EDQUOT || err == EROFS
-            || err == NGX_EACCES)
+        if (volume->has_failed
+            && (outcome->cause == NGX_QUEUES_FILES_SUCCESS || err == NGX_ENOSPC
+                || err == EDQUOT || err == EROFS || err == NGX_EACCES))
         {
             volume->has_failed = 0;
+            volume->recovered_at = ngx_current_msec;
         }
 
         /* the fault can be about a project that has sent nothing since */

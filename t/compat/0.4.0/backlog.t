@@ -15,9 +15,10 @@ use NgxQueues::Release;
 use NgxQueues::Stored 'files';
 use NgxQueues::Wait;
 
+NgxQueues::Release::use_release('0.4.0');
+
 my $dir = temp_dir() . '/backlog';
 my $site = NgxQueues::Release->new(
-    module => "$NgxQueues::Process::top/build/release-0.4.0/build/ngx_queues_module.so",
     clock => 1, acl => 1,
     http => "queues_backlog_path $dir min_free=0 keep=0;
              queues_backlog o/p disk after=0;");

@@ -31,6 +31,7 @@ our @EXPORT_OK = qw/release_dir release_module release_version release_at_least
 my $release_version = '0.1.0';
 
 sub release_version { return $release_version }
+sub use_release     { ($release_version) = @_; return }
 
 sub release_at_least {
     my ($version) = @_;
