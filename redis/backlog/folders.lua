@@ -41,7 +41,7 @@ function Folders.released(root) return root .. ':br' end
 function Folders.closed(root)   return root .. ':bk' end
 
 
--- A set of the folders whose records were lost.  Messages may refer to them for as
+-- A hash of the folders whose records were lost.  Messages may refer to them for as
 -- long as the project has a queue of version 2.
 function Folders.unrecorded(root) return root .. ':bu' end
 

@@ -22,7 +22,7 @@ end
 local function is_known(root, name, may_have_record)
     return may_have_record and try('HEXISTS', Folders.records(root), name) ~= 0
            or try('ZSCORE', Folders.checks(root), name)
-           or try('SISMEMBER', Folders.unrecorded(root), name) ~= 0
+           or try('HEXISTS', Folders.unrecorded(root), name) ~= 0
 end
 
 

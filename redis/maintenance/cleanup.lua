@@ -152,7 +152,7 @@ local function check_folder(root, name, check, now)
                       .. '; the folder stays on disk')
 
         if call('EXISTS', Version.watched(root)) == 1 then
-            call('SADD', Folders.unrecorded(root), name)
+            call('HSET', Folders.unrecorded(root), name, '1')
         end
 
         return text and now + INTERVAL

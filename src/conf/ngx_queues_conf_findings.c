@@ -75,18 +75,6 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "this finding expires 1 hour after the last loss, or when nginx "
         "restarts" },
 
-    [NGX_QUEUES_CHECK_BACKLOG_FULL] = {
-        ngx_string("backlog_full"), NGX_QUEUES_LEVEL_WARN,
-        "its new messages stay in Redis",
-        "raise \"max_size=\" of \"queues_backlog\", or drain the project's "
-        "queues and dead-letter queues, which frees space after \"keep=\"" },
-
-    [NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN] = {
-        ngx_string("backlog_forgotten"), NGX_QUEUES_LEVEL_WARN,
-        "forgotten files take up space and keep old message contents",
-        "make sure that Redis has the right data, and run \"queuectl backlog "
-        "check --remove\"" },
-
     [NGX_QUEUES_CHECK_DISK_ERROR] = {
         ngx_string("disk_error"), NGX_QUEUES_LEVEL_ERROR,
         "Redis cannot write to its disk, so it may reject writes, and a "
@@ -99,6 +87,18 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "the disk does not keep up, so a machine crash can lose more than "
         "the last second of sends",
         "move the AOF to a faster disk, or reduce other I/O" },
+
+    [NGX_QUEUES_CHECK_BACKLOG_FULL] = {
+        ngx_string("backlog_full"), NGX_QUEUES_LEVEL_WARN,
+        "its new messages stay in Redis",
+        "raise \"max_size=\" of \"queues_backlog\", or drain the project's "
+        "queues and dead-letter queues, which frees space after \"keep=\"" },
+
+    [NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN] = {
+        ngx_string("backlog_forgotten"), NGX_QUEUES_LEVEL_WARN,
+        "forgotten files take up space and keep old message contents",
+        "make sure that Redis has the right data, and run \"queuectl backlog "
+        "check --remove\"" },
 
     [NGX_QUEUES_CHECK_NO_AOF] = {
         ngx_string("no_aof"), NGX_QUEUES_LEVEL_WARN,

@@ -120,7 +120,8 @@ subtest 'one dead letter in 500 messages' => sub {
     } 40;
 
     is(scalar files("$dir/o/dead"), 3, 'only their files remain');
-    is($dead->get->{json}{counts}{approximateDiskBytes}, 3 * 4096, 'and count');
+    ok((wait_for { $dead->get->{json}{counts}{approximateDiskBytes} == 3 * 4096 }),
+       'and count');
     is_deeply([ map { $_->{body} } consume_all($dead) ], [ @bodies[ 0, 500, 1000 ] ],
               'they are intact');
 };

@@ -24,6 +24,7 @@ my $p = NgxQueues::Push->new(workers => 2,
             . NgxQueues::Jwt->rsa->private . ';'
             . ' queues_backlog_path %%DIR%%/backlog min_free=0;'
             . ' queues_backlog o/backlog disk after=0;'
+            . ' queues_redis_accept backlog_loss;'      # a test deletes a file
             . ' queues_queue o/schedules/reports;'
             . ' queues_schedule tick o/schedules/reports every=1s;'
             . ' queues_schedule leap-day o/schedules/reports "cron=0 9 29 2 *";',

@@ -306,12 +306,12 @@ subtest 'the docs and alert rules agree with the table' => sub {
 
     my $rules = slurp("$top/docs/examples/prometheus/alerts.yml");
     my ($excluded) = $rules =~ /queues_redis_risk\{check!~"(.*?)"/;
-    my ($critical) = $rules =~ /queues_redis_risk\{check=~"(.*?)"/;
+    my @with_own_rule = $rules =~ /queues_redis_risk\{check=~"(.*?)"/g;
 
     is_deeply([ sort split /\|/, $excluded ],
               [ sort qw/disk_error eviction data_loss declaration_failing
-                        backlog_path/,
-                     split(/\|/, $critical),
+                        backlog_path backlog_unshared/,
+                     (map { split /\|/ } @with_own_rule),
                      grep { $level{$_} eq 'note' } keys %level ],
               'notes do not alert');
 };

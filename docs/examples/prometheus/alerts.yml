@@ -89,13 +89,13 @@ groups:
           description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix."
 
       - alert: QueuesBacklogNeedsAttention
-        expr: queues_redis_risk{check=~"backlog_foreign|backlog_full|backlog_forgotten"} == 1
+        expr: queues_redis_risk{check=~"backlog_foreign|backlog_loss|backlog_full|backlog_forgotten"} == 1
         for: 2m
         labels:
           severity: warning
         annotations:
           summary: "The backlog directory of {{ $labels.instance }} fails the check {{ $labels.check }}"
-          description: "Files are not removed, or a project is at max_size and its new messages fill Redis. Run 'queuectl doctor' for the fix."
+          description: "Files are missing or are not removed, or a project is at max_size. Run 'queuectl doctor' for the fix."
 
       # At the reserve, which is at most 65,536 inodes, QueuesBacklogPathFailing fires.
       - alert: QueuesBacklogInodesRunOut
@@ -150,7 +150,7 @@ groups:
 
       # Every other check, except the notes and those with a rule of their own.
       - alert: QueuesRedisRisk
-        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|backlog_.*|disk_error|eviction|partial_wait|min_replicas|low_quorum"} == 1
+        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|backlog_path|backlog_unshared|backlog_foreign|backlog_loss|backlog_full|backlog_forgotten|disk_error|eviction|partial_wait|min_replicas|low_quorum"} == 1
         for: 2m
         labels:
           severity: warning

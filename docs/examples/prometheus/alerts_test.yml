@@ -774,7 +774,7 @@ tests:
           - exp_labels: { severity: warning, instance: a, check: backlog_full }
             exp_annotations:
               summary: "The backlog directory of a fails the check backlog_full"
-              description: "Files are not removed, or a project is at max_size and its new messages fill Redis. Run 'queuectl doctor' for the fix."
+              description: "Files are missing or are not removed, or a project is at max_size. Run 'queuectl doctor' for the fix."
       - alertname: QueuesBacklogInodesRunOut
         eval_time: 20m
         exp_alerts:
