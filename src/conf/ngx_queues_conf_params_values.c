@@ -163,7 +163,7 @@ const char *
 ngx_queues_param_switch(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_str_t *value, void *field)
 {
-    ngx_uint_t  on = ngx_queues_text_is(value, "on");
+    ngx_flag_t  on = ngx_queues_text_is(value, "on");
 
     return (on || ngx_queues_text_is(value, "off"))
            ? ngx_queues_param_store(param, on, field) : "specify on or off";
@@ -181,7 +181,7 @@ ngx_queues_param_word(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
     for (i = 0; words[i]; i++) {
         if (ngx_queues_text_is(value, words[i])) {
-            return ngx_queues_param_store(param, i, field);
+            return ngx_queues_param_store(param, (int64_t) i, field);
         }
     }
 

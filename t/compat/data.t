@@ -592,7 +592,11 @@ for my $kind (qw/standard fifo/) {
         return sub {
             is(reason($dead->receive), "worker: $text", "a dead letter's reason");
             is($queue->visibility(0, $failed), 'ok', 'a handle with a reason');
-            like(reason($dead->receive(waitSeconds => 20)), qr/: later \Q$text\E\z/,
+
+            # 0.3.0 takes the record of the wait for a part of the reason.
+            my $wait = release_at_least('0.4.0') ? '' : qr/(?:\t\d+\+600000)?/;
+
+            like(reason($dead->receive(waitSeconds => 20)), qr/: later \Q$text\E$wait\z/,
                  'the reason follows its message to the dead-letter queue');
         };
     };

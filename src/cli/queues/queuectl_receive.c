@@ -277,7 +277,6 @@ queuectl_receive_call(queuectl_t *q, queuectl_receive_t *re, int *n)
 
     if (rc != QUEUECTL_OK && re->printed.n) {
         re->separate = 1;
-
         rc = queuectl_receive_ack(q, re, QUEUECTL_OK);
 
         /* a receive that fails can have applied the acks, which are now stale */

@@ -79,7 +79,8 @@ ngx_queues_forgotten_report(const ngx_queues_forgotten_totals_t *totals)
         return;
     }
 
-    size = (double) totals->bytes / totals->measured * totals->folders / 1024;
+    size = (double) totals->bytes / (double) totals->measured
+           * (double) totals->folders / 1024;
 
     for (unit = 0; size >= 1024 && units[unit + 1]; unit++) {
         size /= 1024;

@@ -45,7 +45,7 @@ ngx_queues_survey_is_folder(const ngx_str_t *name)
     size_t  i;
 
     for (i = 0; i < name->len; i++) {
-        if (memchr("0123456789abcdef", name->data[i], 16) == NULL) {
+        if (!name->data[i] || !strchr("0123456789abcdef", name->data[i])) {
             return 0;
         }
     }
