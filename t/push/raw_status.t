@@ -28,7 +28,7 @@ my $p = NgxQueues::Push->new(server => targets(map { ("app$_" => $proxy) } 1 .. 
 my (%hooks, $locations);
 
 for my $ending (sort keys %endings) {
-    $hooks{"URL, $ending"} = $p->subscribe(format => 'raw', timeoutSeconds => 60);
+    $hooks{"URL, $ending"} = $p->subscribe(format => 'raw', timeoutSeconds => 5);
     $hooks{"location, $ending"} = subscribe($p, 'app' . ++$locations, format => 'raw',
         endpoint => $app, timeoutSeconds => 3);
 
@@ -55,24 +55,12 @@ ok((wait_for { $gone->get->{state} eq 'paused' && $gone->last_error } 30),
    'pauseOn applies if the body times out');
 is($gone->last_error, 'http 410', '... and the status is recorded');
 
-my $working = $hooks{'URL, no last chunk'};
-my ($request) = $working->requests;
+my $unended = qr/returned 200, but did not end the response within "timeoutSeconds" \([35]\)/;
+my @warned = $p->server->error_log =~ /\[warn\].* subscription "(\w+)" of "\S+": its endpoint $unended/g;
 
-is(scalar(grep { $_->{number} == $request->{connection} && !$_->{closed} }
-          $p->endpoint->connections), 1, 'an endpoint that still works stays connected');
-
-for my $framing ([ length => 2 ], [ chunked => [] ]) {
-    my $late = $p->subscribe(format => 'raw', timeoutSeconds => 60);
-
-    $late->on({ body => 'ok', @$framing, drip_after => 'head', drip => [ 100, 0.3 ] });
-    $late->send('x');
-    $late->done(30);
-
-    my $number = ($late->requests)[0]{connection};
-
-    ok(wait_for(sub { grep { $_->{number} == $number && $_->{closed} } $p->endpoint->connections }, 30),
-       "$framing->[0]: the connection is closed when a late body ends");
-}
+is(scalar @warned, 1, 'four responses that never end cause one warning');
+like(join('', grep { $hooks{$_}->is('subscription') eq $warned[0] } keys %hooks),
+     qr/no last chunk|silence/, '... which names one of their subscriptions');
 
 my $headless = $p->subscribe(format => 'raw');
 
@@ -113,6 +101,6 @@ is(scalar(() = slurp($log) =~ /got b'event'/g), 1, 'http.server: delivered once'
 stop($python, 'TERM');
 
 $p->finish(allow => [qr/upstream prematurely closed|upstream sent invalid chunked/,
-                     qr/returned 410, which is in "pauseOn"/]);
+                     qr/returned 410, which is in "pauseOn"/, $unended]);
 
 done_testing;

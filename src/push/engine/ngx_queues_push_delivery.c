@@ -20,7 +20,6 @@ static ngx_str_t ngx_queues_push_delivery_judge(void *data,
     ngx_queues_push_answer_t *answer);
 static void ngx_queues_push_delivery_done(void *data,
     ngx_queues_push_answer_t *answer);
-static void ngx_queues_push_delivery_count(ngx_queues_push_delivery_t *d);
 static void ngx_queues_push_delivery_back(ngx_queues_push_delivery_t *d);
 static void ngx_queues_push_delivery_closed(ngx_queues_push_delivery_t *d);
 static void ngx_queues_push_delivery_learn(ngx_queues_push_job_t *job,
@@ -28,7 +27,6 @@ static void ngx_queues_push_delivery_learn(ngx_queues_push_job_t *job,
 static ngx_uint_t ngx_queues_push_window(ngx_queues_push_job_t *job);
 static void ngx_queues_push_delivery_abort(ngx_queues_push_delivery_t *d);
 static void ngx_queues_push_delivery_cut(ngx_queues_push_delivery_t *d);
-static void ngx_queues_push_delivery_log(ngx_queues_push_delivery_t *d);
 
 
 ngx_int_t
@@ -243,6 +241,7 @@ ngx_queues_push_delivery_judge(void *data, ngx_queues_push_answer_t *answer)
 {
     ngx_queues_push_delivery_t *d = data;
 
+    d->body_timed_out = answer->body_timed_out;
     d->has_reply = answer->is_reply;
     d->reply = answer->reply;
 
@@ -275,9 +274,7 @@ ngx_queues_push_delivery_done(void *data, ngx_queues_push_answer_t *answer)
         return;
     }
 
-    ngx_queues_push_delivery_count(d);
-    ngx_queues_push_delivery_log(d);
-
+    ngx_queues_push_delivery_record(d);
     ngx_queues_push_delivery_closed(d);
 
     if (job) {
@@ -292,36 +289,6 @@ ngx_queues_push_delivery_done(void *data, ngx_queues_push_answer_t *answer)
     }
 
     ngx_queues_push_settle(d, job);
-}
-
-
-static void
-ngx_queues_push_delivery_count(ngx_queues_push_delivery_t *d)
-{
-    ngx_uint_t             i, n;
-    ngx_queues_stat_api_e  api;
-
-    api = d->config->format->api;
-
-    ngx_queues_stat_add(deliveries[api][d->success ? NGX_QUEUES_STAT_OK
-                                                   : d->class],
-                        1);
-
-    ngx_queues_stat_observe(&ngx_queues_stat_counters->delivery,
-                            (uint64_t) (ngx_current_msec - d->since) * 1000);
-
-    if (d->begun && !d->undo) {
-        ngx_queues_stat_add(messages[NGX_QUEUES_STAT_RECEIVED][api],
-                            d->nmessages);
-    }
-
-    for (n = 0, i = 0; i < d->nmessages; i++) {
-        n += !d->messages[i].failed;
-    }
-
-    if (n) {
-        ngx_queues_stat_add(messages[NGX_QUEUES_STAT_ACKNOWLEDGED][api], n);
-    }
 }
 
 
@@ -410,7 +377,8 @@ ngx_queues_push_delivery_learn(ngx_queues_push_job_t *job,
         job->responded_at = ngx_current_msec;
     }
 
-    ngx_queues_push_job_slow(job, d->class == NGX_QUEUES_STAT_TIMEOUT);
+    ngx_queues_push_job_slow(job, d->class == NGX_QUEUES_STAT_TIMEOUT
+                                  || d->body_timed_out);
 }
 
 
@@ -420,26 +388,6 @@ static ngx_uint_t
 ngx_queues_push_window(ngx_queues_push_job_t *job)
 {
     return (job->window < job->config->concurrency) ? job->window : 0;
-}
-
-
-static void
-ngx_queues_push_delivery_log(ngx_queues_push_delivery_t *d)
-{
-    if (d->success) {
-        ngx_log_debug3(NGX_LOG_DEBUG_CORE, ngx_cycle->log, 0,
-                       "queues push delivery %*s status:%ui",
-                       (size_t) NGX_QUEUES_BASE_UUID_LEN, d->uuid, d->status);
-        return;
-    }
-
-    /* what an endpoint says is for its owner to read, and not for the log */
-
-    ngx_log_error(NGX_LOG_INFO, ngx_cycle->log, 0,
-                  "delivery %*s of \"%V\" of \"%V\" failed: %V %ui",
-                  (size_t) NGX_QUEUES_BASE_UUID_LEN, d->uuid,
-                  &d->config->name, &d->project->root,
-                  &ngx_queues_stat_outcomes[d->class], d->status);
 }
 
 

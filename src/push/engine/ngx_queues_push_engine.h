@@ -258,6 +258,7 @@ struct ngx_queues_push_delivery_s {
     ngx_uint_t                    failures;
 
     unsigned                      success:1;
+    unsigned                      body_timed_out:1;
     unsigned                      has_reply:1;
     unsigned                      throttled:1;
     unsigned                      undo:1;
@@ -531,6 +532,9 @@ void ngx_queues_push_deliveries_exit(void);
 /* It is of no job any more. */
 void ngx_queues_push_delivery_detach(ngx_queues_push_delivery_t *d);
 void ngx_queues_push_delivery_free(ngx_queues_push_delivery_t *d);
+
+/* _record.c: counts and logs a finished delivery. */
+void ngx_queues_push_delivery_record(ngx_queues_push_delivery_t *d);
 
 
 /* settle */

@@ -19,9 +19,6 @@ static void ngx_queues_push_attempt_free(ngx_queues_push_attempt_t *a);
 /* ms between checks for the end of a location's file I/O */
 #define NGX_QUEUES_PUSH_FREE_RETRY  50
 
-/* ms: a body that closely follows its headers keeps the connection reusable */
-#define NGX_QUEUES_PUSH_BODY_WAIT   100
-
 
 static ngx_uint_t  ngx_queues_push_attempts;
 
@@ -268,23 +265,6 @@ ngx_queues_push_attempt_deadline_handler(ngx_event_t *ev)
 }
 
 
-void
-ngx_queues_push_attempt_body_pending(ngx_queues_push_attempt_t *a)
-{
-    if (a->accepted || !a->request.status_decides
-        || a->state != NGX_QUEUES_PUSH_READ
-        || a->response.status.code >= NGX_HTTP_SPECIAL_RESPONSE)
-    {
-        return;
-    }
-
-    a->accepted = 1;
-
-    ngx_queues_net_event_cancel(&a->deadline);
-    ngx_add_timer(&a->deadline, NGX_QUEUES_PUSH_BODY_WAIT);
-}
-
-
 ngx_uint_t
 ngx_queues_push_attempt_sent(ngx_queues_push_attempt_t *attempt)
 {
@@ -319,6 +299,7 @@ ngx_queues_push_attempt_fail(ngx_queues_push_attempt_t *a,
     if (a->request.status_decides && a->response.part == NGX_QUEUES_PUSH_BODY) {
         a->response.over = 1;
         a->response.truncated = 1;
+        a->answer.body_timed_out = (class == NGX_QUEUES_STAT_TIMEOUT);
 
         ngx_queues_push_attempt_answered(a);
         return;

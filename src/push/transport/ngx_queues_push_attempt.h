@@ -25,6 +25,7 @@ typedef struct {
     ngx_uint_t                    status;      /* 0: there was no answer */
     ngx_str_t                     body;        /* decoded; cut at the limit */
     ngx_uint_t                    whole;       /* the body is all of it */
+    ngx_uint_t                    body_timed_out;  /* see status_decides */
     ngx_str_t                     retry_after; /* the header, if there was
                                                   exactly one */
     const char                   *reason;      /* where it was no answer, for

@@ -144,7 +144,6 @@ struct ngx_queues_push_attempt_s {
     unsigned                       sent:1;
     unsigned                       reused:1;
     unsigned                       ended:1;
-    unsigned                       accepted:1;   /* a 2xx has decided it */
 };
 
 
@@ -165,9 +164,6 @@ void ngx_queues_push_attempt_answered(ngx_queues_push_attempt_t *a);
  */
 const char *ngx_queues_push_attempt_text(ngx_queues_push_attempt_t *a,
     const char *text, const char *detail);
-
-/* Shortens the wait for a URL's body, if the status has decided the attempt. */
-void ngx_queues_push_attempt_body_pending(ngx_queues_push_attempt_t *a);
 
 /* nginx's own lines about endpoints are not for the error log */
 void ngx_queues_push_attempt_quiet(ngx_log_t *log);

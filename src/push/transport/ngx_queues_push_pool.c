@@ -4,10 +4,6 @@
  * for the same scheme, host, port and checked address.  If it turns out to be
  * closed, the request is resent once, but only if the endpoint cannot have
  * received all of it.
- *
- * An endpoint may cancel its work when its client disconnects.  If its status
- * has acknowledged the delivery before the body ended, the connection therefore
- * lingers here until the body ends or times out, and is never reused.
  */
 
 #include "ngx_queues_push_client.h"
@@ -24,7 +20,6 @@ struct ngx_queues_push_kept_s {
     ngx_str_t          host;
     ngx_sockaddr_t     sockaddr;
     socklen_t          socklen;
-    size_t             discardable;    /* bytes; 0 unless it lingers */
 };
 
 
@@ -34,7 +29,6 @@ static ngx_uint_t ngx_queues_push_pool_clean(ngx_queues_push_attempt_t *a);
 static ngx_queues_push_kept_t *ngx_queues_push_pool_create(
     ngx_queues_push_attempt_t *a);
 static ngx_uint_t ngx_queues_push_pool_silent(ngx_connection_t *c);
-static ngx_uint_t ngx_queues_push_pool_discard(ngx_connection_t *c);
 static void ngx_queues_push_pool_handler(ngx_event_t *ev);
 static void ngx_queues_push_pool_dummy_handler(ngx_event_t *ev);
 static void ngx_queues_push_pool_close(ngx_queues_push_kept_t *kept);
@@ -140,8 +134,7 @@ ngx_queues_push_pool_matches(ngx_queues_push_kept_t *kept,
     ngx_uint_t   i;
     ngx_addr_t  *addr;
 
-    if (kept->discardable
-        || (kept->connection->ssl != NULL) != a->request.endpoint->tls
+    if ((kept->connection->ssl != NULL) != a->request.endpoint->tls
         || kept->host.len != a->host.len
         || ngx_memcmp(kept->host.data, a->host.data, a->host.len) != 0)
     {
@@ -167,20 +160,14 @@ ngx_queues_push_pool_matches(ngx_queues_push_kept_t *kept,
 ngx_int_t
 ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
 {
-    ngx_uint_t               lingers;
-    ngx_msec_t               spent, timeout;
     ngx_queue_t             *q;
     ngx_connection_t        *c;
     ngx_queues_push_kept_t  *kept;
 
     c = a->connection;
-    spent = ngx_current_msec - a->started;
-
-    lingers = a->accepted && a->deadline.timedout && spent < a->request.timeout;
-    timeout = lingers ? a->request.timeout - spent : a->response.idle;
 
     if (ngx_queues_push_pool_drained || ngx_exiting || ngx_terminate
-        || !(lingers || ngx_queues_push_pool_clean(a)))
+        || !ngx_queues_push_pool_clean(a))
     {
         return NGX_DECLINED;
     }
@@ -189,13 +176,6 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
 
     if (kept == NULL || ngx_handle_read_event(c->read, 0) != NGX_OK) {
         return NGX_DECLINED;
-    }
-
-    kept->discardable = lingers ? NGX_QUEUES_PUSH_ANSWER_MAX : 0;
-
-    if (lingers && a->response.framing == NGX_QUEUES_PUSH_LENGTH) {
-        kept->discardable = (size_t) ngx_min(a->response.length,
-                                             NGX_QUEUES_PUSH_ANSWER_MAX);
     }
 
     if (ngx_queues_push_pool_n == ngx_queues_push_pool_max) {
@@ -225,7 +205,7 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
     ngx_queues_net_event_cancel(c->read);
     ngx_queues_net_event_cancel(c->write);
 
-    ngx_add_timer(c->read, timeout);
+    ngx_add_timer(c->read, a->response.idle);
 
     /* who needs a connection may have this one's place */
 
@@ -303,47 +283,14 @@ ngx_queues_push_pool_silent(ngx_connection_t *c)
 }
 
 
-/* Returns whether a lingering connection stays open. */
-
-static ngx_uint_t
-ngx_queues_push_pool_discard(ngx_connection_t *c)
-{
-    ngx_queues_push_kept_t *kept = c->data;
-
-    u_char   buf[4096];
-    ssize_t  n;
-
-    for ( ;; ) {
-        n = c->recv(c, buf, sizeof(buf));
-
-        if (n <= 0 || (size_t) n >= kept->discardable) {
-            return n == NGX_AGAIN;
-        }
-
-        /* the last chunk; if reads split it, the timeout closes */
-
-        if (n >= 5 && ngx_memcmp(buf + n - 5, "0" CRLF CRLF, 5) == 0) {
-            return 0;
-        }
-
-        kept->discardable -= n;
-    }
-}
-
-
 static void
 ngx_queues_push_pool_handler(ngx_event_t *ev)
 {
-    ngx_connection_t        *c;
-    ngx_queues_push_kept_t  *kept;
+    ngx_connection_t  *c;
 
     c = ev->data;
-    kept = c->data;
 
-    if (!c->close && !ev->timedout
-        && (kept->discardable ? ngx_queues_push_pool_discard(c)
-                              : ngx_queues_push_pool_silent(c)))
-    {
+    if (!c->close && !ev->timedout && ngx_queues_push_pool_silent(c)) {
         ev->ready = 0;
 
         if (ngx_handle_read_event(ev, 0) == NGX_OK) {
@@ -351,7 +298,7 @@ ngx_queues_push_pool_handler(ngx_event_t *ev)
         }
     }
 
-    ngx_queues_push_pool_close(kept);
+    ngx_queues_push_pool_close(c->data);
 }
 
 

@@ -6,8 +6,7 @@
 #define NGX_QUEUES_PUSH_BODY_SIZE  4096
 
 
-static ngx_int_t ngx_queues_push_response_begin(
-    ngx_queues_push_response_t *response);
+static ngx_int_t ngx_queues_push_response_begin(ngx_queues_push_attempt_t *a);
 static ngx_int_t ngx_queues_push_response_body(
     ngx_queues_push_response_t *response, const char **reason);
 static ngx_int_t ngx_queues_push_response_chunked(
@@ -97,7 +96,7 @@ ngx_queues_push_response_parse(ngx_queues_push_attempt_t *a,
             return rc;
         }
 
-        rc = ngx_queues_push_response_begin(response);
+        rc = ngx_queues_push_response_begin(a);
 
         if (rc != NGX_AGAIN) {
             return rc;
@@ -123,8 +122,10 @@ ngx_queues_push_response_parse(ngx_queues_push_attempt_t *a,
 
 
 static ngx_int_t
-ngx_queues_push_response_begin(ngx_queues_push_response_t *response)
+ngx_queues_push_response_begin(ngx_queues_push_attempt_t *a)
 {
+    ngx_queues_push_response_t *response = &a->response;
+
     if (response->framing == NGX_QUEUES_PUSH_NO_BODY) {
         return NGX_OK;
     }
@@ -136,6 +137,7 @@ ngx_queues_push_response_begin(ngx_queues_push_response_t *response)
     /* a success has nothing to say that long; of a failure, people see some */
 
     if (response->length > NGX_QUEUES_PUSH_ANSWER_MAX
+        && !a->request.status_decides
         && response->status.code < NGX_HTTP_SPECIAL_RESPONSE)
     {
         response->over = 1;

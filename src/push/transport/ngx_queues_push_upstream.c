@@ -176,11 +176,6 @@ ngx_queues_push_upstream_process(ngx_http_request_t *r)
     u->state->response_length = (off_t) a->response.len;
 
     if (rc == NGX_AGAIN) {
-
-        if (a->response.part == NGX_QUEUES_PUSH_BODY) {
-            ngx_queues_push_attempt_body_pending(a);
-        }
-
         return NGX_AGAIN;
     }
 

@@ -44,6 +44,7 @@ package NgxQueues::Endpoint;
 #     hold              a name: the answer waits for $e->release(name), which
 #                       lets go those that wait then, and with always => 1 also
 #                       those that will
+#     hold_body         the same, but the head is sent first
 #     drip              [bytes, seconds]: the answer's bytes, so many at a time;
 #     drip_after        the first so many bytes, or with 'head' the head, go at
 #                       once

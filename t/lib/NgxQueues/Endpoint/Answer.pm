@@ -52,6 +52,9 @@ sub steps {
         push @steps, [write => substr $bytes, 0, $first] if $first;
         push @steps, [drip => substr($bytes, $first), @{ $b->{drip} }];
 
+    } elsif (defined $b->{hold_body}) {
+        push @steps, [write => $head], [hold => $b->{hold_body}], [write => $body];
+
     } elsif (length $bytes) {
         push @steps, [write => $bytes];
     }
