@@ -24,10 +24,24 @@ struct ngx_queues_wait_conf_s {
 };
 
 
+/* a request's variables and regex captures at one point in time */
+typedef struct {
+    ngx_http_variable_value_t    *variables;
+    int                          *offsets;      /* a copy of *captures */
+    int                          *captures;
+    ngx_uint_t                    ncaptures;
+    u_char                       *captures_data;
+} ngx_queues_gate_snapshot_t;
+
+
 /* what _upstream.c keeps in order to delay and repeat a content handler */
 typedef struct {
     ngx_http_handler_pt           handler;
     ngx_http_client_body_handler_pt  post_handler;
+
+    ngx_queues_gate_snapshot_t    before_handler;
+    ngx_queues_gate_snapshot_t    after_handler;
+    ngx_queues_gate_snapshot_t    before_rewind;
 
     ngx_http_upstream_t          *started;      /* NULL once it is finalized */
     void                        (*finalize)(ngx_http_request_t *r,
@@ -85,6 +99,31 @@ void ngx_queues_api_gates_check_connections(ngx_cycle_t *cycle);
 ngx_int_t ngx_queues_api_gates_add_variables(ngx_conf_t *cf);
 
 
+/* _snapshot.c */
+
+ngx_int_t ngx_queues_gate_snapshots_create(ngx_queues_gate_request_t *gated);
+
+void ngx_queues_gate_save(ngx_http_request_t *r,
+    ngx_queues_gate_snapshot_t *snapshot);
+
+/* Returns the captures and the assignable variables to the snapshot. */
+void ngx_queues_gate_rewind(ngx_queues_gate_request_t *gated,
+    ngx_queues_gate_snapshot_t *snapshot);
+
+/* Undoes that for the variables that have not changed since. */
+void ngx_queues_gate_undo_rewind(ngx_queues_gate_request_t *gated,
+    ngx_queues_gate_snapshot_t *snapshot);
+
+
+/*
+ * _reserve.c: whether the worker has enough connections and open files for the
+ * request to wait, or to begin reconnecting.  If not, these log the reason.
+ */
+
+ngx_uint_t ngx_queues_gate_affords_wait(ngx_queues_gate_request_t *gated);
+ngx_uint_t ngx_queues_gate_affords_reconnect(ngx_queues_gate_request_t *gated);
+
+
 /* _request.c: a request's way through its gate */
 
 ngx_int_t ngx_queues_gate_phase_handler(ngx_http_request_t *r);
@@ -105,7 +144,7 @@ void ngx_queues_gate_back_off(ngx_queues_gate_request_t *gated);
 void ngx_queues_gate_release(ngx_queues_gate_request_t *gated);
 
 
-/* _upstream.c: all that relies on nginx's internals */
+/* _upstream.c: delays and repeats the location's handler */
 
 /* Installs the header filter, when a worker starts. */
 void ngx_queues_api_gates_start(ngx_queues_conf_main_t *qmcf);

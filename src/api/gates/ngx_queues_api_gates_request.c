@@ -67,7 +67,7 @@ ngx_queues_gate_request_create(ngx_http_request_t *r)
     gated->ticket.event.data = gated;
     gated->ticket.event.log = r->connection->log;
 
-    return gated;
+    return ngx_queues_gate_snapshots_create(gated) == NGX_OK ? gated : NULL;
 }
 
 
@@ -156,10 +156,13 @@ ngx_queues_gate_enter(ngx_queues_gate_request_t *gated)
         return;
     }
 
-    if (conf->group && ngx_http_complex_value(r, conf->group, &group) != NGX_OK)
-    {
-        ngx_queues_gate_respond(r, NGX_HTTP_INTERNAL_SERVER_ERROR);
-        return;
+    if (conf->group) {
+        if (ngx_http_complex_value(r, conf->group, &group) != NGX_OK) {
+            ngx_queues_gate_respond(r, NGX_HTTP_INTERNAL_SERVER_ERROR);
+            return;
+        }
+
+        ngx_queues_gate_rewind(gated, &gated->upstream.after_handler);
     }
 
     gated->deadline = ngx_current_msec + conf->timeout;
@@ -218,6 +221,24 @@ ngx_queues_gate_prepared(ngx_queues_gate_request_t *gated)
 
 
 static void
+ngx_queues_gate_fail(ngx_queues_gate_request_t *gated,
+    ngx_queues_gate_outcome_e outcome)
+{
+    ngx_http_request_t *r = gated->request;
+
+    /* a 503 would claim that the application has not seen the request */
+
+    gated->rejected = !gated->upstream.has_sent;
+    gated->outcome = gated->rejected ? outcome : NGX_QUEUES_GATE_UNREACHABLE;
+    gated->waited = ngx_current_msec - gated->ticket.since;
+
+    ngx_queues_gate_release(gated);
+    ngx_queues_gate_respond(r, gated->rejected ? NGX_HTTP_SERVICE_UNAVAILABLE
+                                               : NGX_HTTP_BAD_GATEWAY);
+}
+
+
+static void
 ngx_queues_gate_reject(ngx_queues_gate_request_t *gated,
     ngx_queues_gate_outcome_e outcome)
 {
@@ -234,15 +255,7 @@ ngx_queues_gate_reject(ngx_queues_gate_request_t *gated,
                   ? "the gate was still paused after \"timeout=\""
                   : "no slot was free within \"timeout=\"");
 
-    /* a 503 would claim that the application has not seen the request */
-
-    gated->rejected = !gated->upstream.has_sent;
-    gated->outcome = gated->rejected ? outcome : NGX_QUEUES_GATE_UNREACHABLE;
-    gated->waited = ngx_current_msec - gated->ticket.since;
-
-    ngx_queues_gate_release(gated);
-    ngx_queues_gate_respond(r, gated->rejected ? NGX_HTTP_SERVICE_UNAVAILABLE
-                                               : NGX_HTTP_BAD_GATEWAY);
+    ngx_queues_gate_fail(gated, outcome);
 }
 
 
@@ -274,11 +287,14 @@ ngx_queues_gate_event_handler(ngx_event_t *ev)
     } else if (gated->ticket.state == NGX_QUEUES_TICKET_NONE) {
         ngx_queues_gate_reject(gated, gated->ticket.outcome);
 
-    } else if (has_time) {
+    } else if (!has_time) {
+        ngx_queues_gate_reject(gated, NGX_QUEUES_GATE_TIMEOUT);
+
+    } else if (ngx_queues_gate_affords_wait(gated)) {
         ngx_queues_gate_wait(gated, ngx_queues_gate_time_left(gated));
 
     } else {
-        ngx_queues_gate_reject(gated, NGX_QUEUES_GATE_TIMEOUT);
+        ngx_queues_gate_fail(gated, NGX_QUEUES_GATE_FULL);
     }
 
     ngx_http_run_posted_requests(c);
@@ -288,7 +304,11 @@ ngx_queues_gate_event_handler(ngx_event_t *ev)
 ngx_uint_t
 ngx_queues_gate_may_reconnect(ngx_queues_gate_request_t *gated)
 {
-    if (ngx_queues_gate_time_left(gated) > 0) {
+    /* a shortage ends only requests that have not begun to reconnect */
+
+    if (ngx_queues_gate_time_left(gated) > 0
+        && (gated->backoff || ngx_queues_gate_affords_reconnect(gated)))
+    {
         return 1;
     }
 

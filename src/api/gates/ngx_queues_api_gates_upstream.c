@@ -35,7 +35,10 @@ ngx_queues_gate_stop_preparing(ngx_queues_gate_request_t *gated)
 }
 
 
-/* Returns whether the handler has left a new upstream that we must start. */
+/*
+ * Returns whether the handler has left a new upstream that we must start.  If
+ * so, it takes the snapshot for that start.
+ */
 
 static ngx_uint_t
 ngx_queues_gate_has_prepared(ngx_queues_gate_request_t *gated,
@@ -63,6 +66,8 @@ ngx_queues_gate_has_prepared(ngx_queues_gate_request_t *gated,
         return 0;
     }
 
+    ngx_queues_gate_save(r, &gated->upstream.after_handler);
+
     return 1;
 }
 
@@ -86,11 +91,12 @@ ngx_queues_gate_body_handler(ngx_http_request_t *r)
 
 
 static ngx_int_t
-ngx_queues_gate_prepare(ngx_queues_gate_request_t *gated, ngx_uint_t unbuffered)
+ngx_queues_gate_prepare(ngx_queues_gate_request_t *gated, ngx_uint_t repeated)
 {
     ngx_http_request_t *r = gated->request;
     ngx_http_upstream_t *previous = r->upstream;
     ngx_http_event_handler_pt reader = r->read_event_handler;
+    ngx_uint_t unbuffered = r->request_body_no_buffering;
 
     ngx_int_t  rc;
 
@@ -103,9 +109,13 @@ ngx_queues_gate_prepare(ngx_queues_gate_request_t *gated, ngx_uint_t unbuffered)
         return rc;
     }
 
-    /* a repeated handler clears this, although the body is incomplete */
+    if (repeated) {
+        ngx_queues_gate_undo_rewind(gated, &gated->upstream.before_handler);
 
-    r->request_body_no_buffering |= unbuffered;
+        /* the handler has cleared this, although the body is incomplete */
+
+        r->request_body_no_buffering |= unbuffered;
+    }
 
     if (r->request_body && !r->discard_body
         && r->read_event_handler != reader
@@ -140,6 +150,8 @@ ngx_queues_gate_content_handler(ngx_http_request_t *r)
     gated->upstream.nstates = r->upstream_states ? r->upstream_states->nelts
                                                  : 0;
 
+    ngx_queues_gate_save(r, &gated->upstream.before_handler);
+
     return ngx_queues_gate_prepare(gated, 0);
 }
 
@@ -163,8 +175,8 @@ ngx_queues_gate_prepare_again(ngx_queues_gate_request_t *gated)
 
     r->header_only = gated->upstream.header_only;
 
-    ngx_http_finalize_request(r,
-                 ngx_queues_gate_prepare(gated, r->request_body_no_buffering));
+    ngx_queues_gate_rewind(gated, &gated->upstream.before_handler);
+    ngx_http_finalize_request(r, ngx_queues_gate_prepare(gated, 1));
 }
 
 
@@ -320,7 +332,16 @@ ngx_queues_gate_connect(ngx_queues_gate_request_t *gated)
     u->finalize_request = ngx_queues_gate_finalize_upstream;
 
     ngx_queues_gate_unwatch_client(r);
+
+    /* the upstream can end the request before it returns */
+
+    r->main->count++;
+
+    ngx_queues_gate_rewind(gated, &gated->upstream.after_handler);
     ngx_http_upstream_init(r);
+    ngx_queues_gate_undo_rewind(gated, &gated->upstream.after_handler);
+
+    ngx_http_finalize_request(r, NGX_DONE);
 }
 
 

@@ -1,0 +1,119 @@
+
+/*
+ * Requests that wait or reconnect leave a quarter of the worker's connections
+ * and open files, so that a stopped application takes down no other site.
+ */
+
+#include "ngx_queues_api_gates.h"
+
+
+#define ngx_queues_gate_usable(limit)  ((limit) - (limit) / 4)
+
+
+static rlim_t
+ngx_queues_gate_usable_files(void)
+{
+    struct rlimit  files;
+
+    return getrlimit(RLIMIT_NOFILE, &files) == 0
+           ? ngx_queues_gate_usable(files.rlim_cur) : RLIM_INFINITY;
+}
+
+
+/* The kernel assigns the lowest free number, so all below it were in use. */
+
+static rlim_t
+ngx_queues_gate_used_files(ngx_http_request_t *r)
+{
+    ngx_connection_t *c = r->connection;
+
+    ngx_fd_t  fd;
+
+    fd = dup(c->fd);
+
+    if (fd == NGX_INVALID_FILE) {
+        return (ngx_errno == NGX_EMFILE) ? RLIM_INFINITY : 0;
+    }
+
+    (void) close(fd);
+
+    /* other requests keep freeing a few low numbers, which hides a shortage */
+
+    if (c->requests == 1) {
+        fd = ngx_max(fd, c->fd);
+    }
+
+    if (r->request_body && r->request_body->temp_file) {
+        fd = ngx_max(fd, r->request_body->temp_file->file.fd);
+    }
+
+    return (rlim_t) fd;
+}
+
+
+static ngx_uint_t
+ngx_queues_gate_affords(ngx_queues_gate_request_t *gated,
+    ngx_uint_t connections, rlim_t files)
+{
+    ngx_http_request_t *r = gated->request;
+
+    const char  *directive;
+
+    if (connections > ngx_queues_gate_usable(ngx_cycle->connection_n)) {
+        directive = "worker_connections";
+
+    } else if (files > ngx_queues_gate_usable_files()) {
+        directive = "worker_rlimit_nofile";
+
+    } else {
+        return 1;
+    }
+
+    ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
+                  "gate \"%V\" rejected the request: the worker keeps a "
+                  "quarter of its connections and open files for other "
+                  "requests; to let more wait, raise \"%s\"",
+                  &gated->ticket.gate->path, directive);
+
+    /* nginx does not close idle connections for lack of files */
+
+    r->keepalive = 0;
+
+    return 0;
+}
+
+
+ngx_uint_t
+ngx_queues_gate_affords_wait(ngx_queues_gate_request_t *gated)
+{
+    ngx_uint_t  busy;
+
+    busy = ngx_cycle->connection_n - ngx_cycle->free_connection_n
+           - ngx_cycle->reusable_connections_n;
+
+    return ngx_queues_gate_affords(gated, busy,
+                                   ngx_queues_gate_used_files(gated->request));
+}
+
+
+/*
+ * Slots may use the reserve that waiters leave, so only they are counted.  Each
+ * needs two connections.
+ */
+
+ngx_uint_t
+ngx_queues_gate_affords_reconnect(ngx_queues_gate_request_t *gated)
+{
+    ngx_uint_t               connections;
+    ngx_queues_gate_t       *gate;
+    ngx_queues_conf_main_t  *qmcf;
+
+    qmcf = ngx_http_get_module_main_conf(gated->request, ngx_queues_module);
+    connections = 0;
+
+    for (gate = qmcf->gates; gate; gate = gate->next) {
+        connections += 2 * (ngx_uint_t) gate->row->running;
+    }
+
+    return ngx_queues_gate_affords(gated, connections, connections);
+}
