@@ -19,7 +19,7 @@ local Cleanup = require('maintenance.cleanup')
 local GroupRepair = require('groups.repair')
 local StoredReply = require('replies.stored')
 local Sampling = require('maintenance.sampling')
-local Settings = require('queue.settings')
+local Settings, Waiters = require('queue.settings'), require('queue.waiters')
 local Audit = require('retries.audit')
 local Lifetime, KeyIndex = require('lib.lifetime'), require('keyed.index')
 local call, match, sub, floor = redis.call, string.match, string.sub, math.floor
@@ -245,13 +245,15 @@ function Maintain.maintain(root, args)
     -- before the lease is checked, since its holder may be an older node
     Report.attempt(Lifetime.sweep, root, now, is_in_use)
 
+    local follow_up_at = Waiters.follow_up(root, now)
     local head = next_due(root, check_at, cleanup_at, is_measuring)
     local pass = args.history and Sampling.pass(root, now, args.used)
     local first = Lib.earlier(Sampling.due(pass, now), head)
 
-    -- The holder may be an older node, which would never run the cleanup.
+    -- The holder may be an older node, which would never run the cleanup.  It may
+    -- also be the failed worker that has made a follow-up necessary.
     if owner and name ~= holder and first and tonumber(at) <= first + 500
-        and cleanup_at ~= now
+        and cleanup_at ~= now and not follow_up_at
     then
         local reply = { 0, max(1, call('PTTL', lease)), active }
 
@@ -265,6 +267,7 @@ function Maintain.maintain(root, args)
 
     if head and head <= now then
         work(root, now, max(1, min(steps, 100)))
+        follow_up_at = Waiters.follow_up(root, now)     -- FIFO dead letters notify too
         active = call('SCARD', Subscription.active(root))
         head = next_due(root, check_at, cleanup_at, is_measuring)
     end
@@ -277,7 +280,7 @@ function Maintain.maintain(root, args)
         pass = Sampling.step(root, pass, now)
     end
 
-    head = Lib.earlier(Sampling.due(pass, now), head)
+    head = Lib.earlier(Sampling.due(pass, now), Lib.earlier(follow_up_at, head))
 
     if not head then
         call('UNLINK', lease)

@@ -185,6 +185,8 @@ function Receive.receive(queue, fields, count, token, visibility, wait, now, del
 
         if woken == OTHERS_WAIT then
             Waiters.add(queue, fields[7])
+        else
+            Waiters.cancel_follow_up(queue.root, queue.q)
         end
 
     elseif reply == false and is_near(queue, fields[3], now) then

@@ -9,17 +9,57 @@
 -- The flag stays set until a broadcast, which a send makes when the list has no
 -- live worker left.  That also serves older nodes, which set only the flag.  A push
 -- claim never looks again by itself, so a queue with a subscription broadcasts.
+--
+-- Redis keeps the connections of a failed machine, so a notified worker may never act.
+-- Maintenance therefore follows up, unless a long poll has found the queue empty since.
 
 local Waiters = ...
 local Context, Key = require('lib.context'), require('queue.key')
 local Keys, Project = require('queue.keys'), require('lib.project')
-local Lib = require('lib.lib')
+local Lib, Report = require('lib.lib'), require('lib.report')
 local call, try = redis.call, redis.pcall
 local byte, find, sub = string.byte, string.find, string.sub
 
 local EVERYONE = '*'
 local MAX_BYTES = 4096      -- of the list: about 300 workers
 local LONGEST_WAIT = 20     -- seconds
+local PATIENCE = 1000       -- ms that a notified worker has to take the messages
+local MAX_FOLLOW_UPS = 10000
+local CHECKS_PER_CALL = 20
+local UNCHECKED = 0
+
+-- Project root -> queue id -> UNCHECKED, or the time of the broadcast.  A key, or even
+-- reading the time, would cost a send another command.  A failover loses this table,
+-- but makes every long poll look again.  The count includes the projects.
+local follow_ups, follow_up_count = {}, 0
+
+
+local function add_follow_up(queue)
+    -- Nothing else removes a project that has moved to another shard.
+    if follow_up_count >= MAX_FOLLOW_UPS then
+        follow_ups, follow_up_count = {}, 0
+    end
+
+    local deadlines = follow_ups[queue.root]
+
+    if not deadlines then
+        deadlines = {}
+        follow_ups[queue.root], follow_up_count = deadlines, follow_up_count + 1
+    end
+
+    if not deadlines[queue.q] then
+        deadlines[queue.q], follow_up_count = UNCHECKED, follow_up_count + 1
+    end
+end
+
+
+function Waiters.cancel_follow_up(root, queue_id)
+    local deadlines = follow_ups[root]
+
+    if deadlines and deadlines[queue_id] then
+        deadlines[queue_id], follow_up_count = nil, follow_up_count - 1
+    end
+end
 
 
 function Waiters.has_subscription(queue)
@@ -33,6 +73,8 @@ function Waiters.add(queue, known)
     if queue.sub then
         return Keys.wait(queue)
     end
+
+    Waiters.cancel_follow_up(queue.root, queue.q)
 
     local fields = known and { queue.s, known } or call('HMGET', queue.hot, 's', 'ww')
     local descriptor, list, worker = fields[1], fields[2] or '', Context.waiter
@@ -51,6 +93,13 @@ function Waiters.add(queue, known)
     elseif list ~= fields[2] then
         call('HSET', queue.hot, 'ww', list)
     end
+end
+
+
+-- Also empties the list, which only the live workers join again.
+local function broadcast(queue, descriptor)
+    call('HSET', queue.hot, 'ww', '', 's', Keys.without_waiters(descriptor))
+    Project.hint(queue.root, queue.q)
 end
 
 
@@ -80,13 +129,13 @@ function Waiters.notify(queue, count)
     -- These workers pass on what they leave.
     if notified > 0 then
         call('HSET', queue.hot, 'ww', sub(list, position))
+        add_follow_up(queue)
 
         return true
     end
 
     if byte(fields[1]) % 2 == 1 then
-        call('HSET', queue.hot, 'ww', '', 's', Keys.without_waiters(fields[1]))
-        Project.hint(queue.root, queue.q)
+        broadcast(queue, fields[1])
     end
 end
 
@@ -124,14 +173,64 @@ local function may_have_messages(queue)
 end
 
 
+-- Returns the queue if it has both waiters and messages.
+local function load_unserved(root, queue_id)
+    local queue = Keys.load_plan(root, queue_id)
+
+    return queue and queue.waits and may_have_messages(queue) and queue
+end
+
+
 -- wake_next: passes on a notification that a worker has no long poll for.
 -- Cost: O(1), and that of the workers that have ended since they waited.
 function Waiters.wake_next(root, args)
-    local queue = Keys.load_plan(root, args.queue)
+    local queue = load_unserved(root, args.queue)
 
-    if queue and queue.waits and may_have_messages(queue) then
+    if queue then
         Waiters.notify(queue, 1)
     end
 
     return 1
+end
+
+
+-- Broadcasts for each notified queue that is unserved in two checks, PATIENCE apart.
+-- Returns when to call it again, or nothing.
+function Waiters.follow_up(root, now)
+    local deadlines, checks, next_at = follow_ups[root], 0, nil
+
+    if not deadlines then
+        return
+    end
+
+    for queue_id, deadline in pairs(deadlines) do
+        -- A more distant deadline was set before the clock went back.
+        if deadline <= now or deadline > now + PATIENCE then
+            if checks == CHECKS_PER_CALL then
+                return now
+            end
+
+            local _, queue = Report.attempt(load_unserved, root, queue_id)
+
+            checks = checks + 1
+
+            if not queue then
+                Waiters.cancel_follow_up(root, queue_id)
+
+            elseif deadline == UNCHECKED then
+                deadlines[queue_id] = now + PATIENCE
+            else
+                broadcast(queue, queue.s)
+                Waiters.cancel_follow_up(root, queue_id)
+            end
+        end
+
+        next_at = Lib.earlier(next_at, deadlines[queue_id])
+    end
+
+    if not next_at then
+        follow_ups[root], follow_up_count = nil, follow_up_count - 1
+    end
+
+    return next_at
 end

@@ -7,14 +7,19 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Clock;
 use NgxQueues::Idle;
-use NgxQueues::Process qw/slurp/;
 use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
-use NgxQueues::WakeUps;
+use NgxQueues::WakeUps qw/run_history stop_worker/;
 
-my $first = NgxQueues::Server->new;
+# While the clock stands still, no follow-up by maintenance can hide a lost wake-up.
+# Cluster and Sentinel need a running clock.
+
+my $is_stopped = ($ENV{REDIS} || 'standalone') eq 'standalone';
+my $clock = NgxQueues::Clock->new(stopped_at => $is_stopped ? time : 0);
+my $first = NgxQueues::Server->new(redis => { clock => $clock });
 my @nodes = ($first, map { NgxQueues::Server->new(node_of => $first) } 1 .. 3);
 
 # Returns once every node has joined the channels, and its long polls are at rest.
@@ -59,7 +64,7 @@ sub receives {
 subtest 'one receive per message' => sub {
     my $queue = NgxQueues::Queue->new($first, visibilityTimeoutSeconds => 3600);
     my @polls = poll_everywhere($queue, 3);
-    my $before = receives($queue);
+    my ($before, $started) = (receives($queue), $clock->now);
 
     for my $body (1 .. 8) {
         $queue->send("$body");
@@ -69,8 +74,11 @@ subtest 'one receive per message' => sub {
     sleep_idle(0.1);
 
     # Maintenance reads the stream too. Waking every worker would take over 32 reads.
+    # A worker that stalls for a second causes a follow-up: two checks and a broadcast.
 
-    cmp_ok(receives($queue) - $before, '<=', 8 + 6, 'no other worker looked');
+    my $follow_up_reads = (2 + @nodes) * int($clock->now - $started);
+
+    cmp_ok(receives($queue) - $before, '<=', 8 + 6 + $follow_up_reads, 'no other worker looked');
     $_->reset for @polls;
 };
 
@@ -79,7 +87,9 @@ subtest 'a short visibility timeout reaches the other workers' => sub {
     my @polls = poll_everywhere($queue, 1);
 
     $queue->send('abandoned');
-    is(next_response(\@polls, 3)->{receiveCount}, $_, "delivery $_") for 1, 2;
+    is(next_response(\@polls, 3)->{receiveCount}, 1, 'delivery 1');
+    $clock->advance(1) if $is_stopped;
+    is(next_response(\@polls, 3)->{receiveCount}, 2, 'delivery 2');
     $_->reset for @polls;
 };
 
@@ -89,6 +99,8 @@ subtest 'a delayed message reaches all workers' => sub {
 
     $queue->send({ body => 'later', delaySeconds => 1 });
     $_->reset for splice @polls, 0, -1;
+    sleep_idle(0.1);
+    $clock->advance(1) if $is_stopped;
     is(next_response(\@polls, 4)->{body}, 'later', 'the last one left gets it');
 };
 
@@ -120,7 +132,6 @@ subtest 'a notification is passed on after a reconnect' => sub {
 subtest 'a notified worker exits before it reads the notification' => sub {
     my $queue = NgxQueues::Queue->new($first, visibilityTimeoutSeconds => 3600);
     my $redis = primary_of($queue);
-    my ($worker) = $nodes[1]->worker_pids;
 
     $queue->receive(at => $nodes[1]->client, waitSeconds => 1);
 
@@ -129,10 +140,11 @@ subtest 'a notified worker exits before it reads the notification' => sub {
     wait_for { split(' ', $redis->call('HGET', $queue->key, 'ww')) == 2 };
     sleep_idle(0.1);
 
-    kill STOP => $worker;
-    wait_for { slurp("/proc/$worker/stat") =~ /\) T / };
+    my $worker = stop_worker($nodes[1]);
+
     $queue->send('job');
-    is(split(' ', $redis->call('HGET', $queue->key, 'ww')), 1, 'the stopped worker was notified');
+    cmp_ok(split(' ', $redis->call('HGET', $queue->key, 'ww')), '<', 2,
+           'the stopped worker was notified');
 
     # The signal interrupts the worker's wait for events, and the master starts another one.
 

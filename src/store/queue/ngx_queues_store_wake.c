@@ -18,9 +18,10 @@ typedef struct {
 } ngx_queues_store_wake_t;
 
 
+/* not FUNCTION_READS: maintenance must follow up on the new notification */
+
 static const ngx_queues_function_t  ngx_queues_store_wake_next_function = {
     .name = "wake_next",
-    .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_columns(ngx_queues_column_value(queue, SHORT_ID))
 };
 

@@ -141,6 +141,75 @@ subtest 'a woken receive reports that it has drained the queue' => sub {
     is(hot($queue, 'ww'), '', 'which then does not wait');
 };
 
+sub maintained_after {
+    my ($seconds) = @_;
+
+    advance($seconds);
+    tend();
+
+    return notified();
+}
+
+# End the follow-ups of the tests above.
+
+maintained_after($_) for 60, 1;
+
+subtest 'a notified worker does not act' => sub {
+    my $queue = waited_on(qw/a b c/);
+
+    send_jobs($queue, 1);
+    is(tend('failed'), '1 1000', 'maintenance returns in a second');
+    is(maintained_after(0.999), 'a', 'and waits until then');
+    is(tend('other'), '1 1', "without relying on the lease's holder");
+    send_jobs($queue, 1);
+    is(maintained_after(0.001), 'b all', 'another send does not postpone the broadcast');
+    is(hot($queue, 'ww'), '', 'no failed worker stays listed');
+    is(maintained_after(1), '', 'there is only one broadcast');
+
+    send_jobs(waited_on('a'), 1);
+    tend();
+    is(maintained_after(-5), 'a all', 'a clock that goes back does not postpone it');
+    advance(5);
+
+    $queue = create('dead', kind => 'fifo');
+
+    my $source = create('source', kind => 'fifo', dlq => $queue, mrc => 1);
+
+    put_fifo($source, 'group', 'x');
+    receive($source, 0, 1);
+    receive($queue, "20 $_") for qw/a b/;
+    advance(1);
+    is(tend(), '1 1000', 'maintenance also returns after its own notification');
+    is(maintained_after(1), 'a all', 'and follows up');
+
+    send_jobs($_, 1) for map { waited_on('a') } 1 .. 25;
+    maintained_after(0);
+    advance(1);
+    is(f('maintain', 'tender', 20)->[1], 0, 'many queues take several calls');
+    is(notified(), join(' ', ('all') x 20), 'of 20 each');
+    is(maintained_after(0), join(' ', ('all') x 5), 'and none is left out');
+};
+
+subtest 'no needless follow-up' => sub {
+    my $queue = waited_on(qw/a b c/);
+
+    send_jobs($queue, 1);
+    maintained_after(0);
+    receive($queue, '20 a more');
+    send_jobs($queue, 1);
+    is(maintained_after(1), 'b', 'in a busy queue, where each check meets a new message');
+    receive($queue, '20 b last');
+    send_jobs($queue, 1);
+    is(maintained_after(1), 'c', "also after a worker's last long poll");
+    receive($queue, 0);
+    is(maintained_after(1), '', 'if another receive has taken the message');
+
+    send_jobs($queue, 1);
+    f('queue_delete', "q$queue");
+    maintained_after(0);
+    is(maintained_after(1), '', 'if the queue is gone');
+};
+
 sound('the state is consistent');
 
 done_testing;

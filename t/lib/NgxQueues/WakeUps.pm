@@ -13,12 +13,42 @@ use Test::More;
 use Time::HiRes 'time';
 
 use NgxQueues::Idle;
+use NgxQueues::Process 'slurp';
 use NgxQueues::Queue;
 use NgxQueues::Seed;
+use NgxQueues::Wait;
 
 our @EXPORT = 'run_history';
+our @EXPORT_OK = qw/listed_poll stop_worker/;
 
 my ($queue, @nodes, @polls, $sent, $is_fifo);
+
+# Starts a long poll, and returns it once its worker has joined the queue's list.
+
+sub listed_poll {
+    my ($polled, $node) = @_;
+
+    my $list = sub { $polled->redis->call('HGET', $polled->key, 'ww') // '' };
+    my $before = $list->();
+    my $request = $polled->park(at => $node->client, fresh => 1);
+
+    wait_for { $list->() ne $before };
+
+    return $request;
+}
+
+# Redis keeps the connections of a stopped worker, as after a power failure.
+
+sub stop_worker {
+    my ($node) = @_;
+
+    my ($worker) = $node->worker_pids;
+
+    kill STOP => $worker;
+    wait_for { slurp("/proc/$worker/stat") =~ /\) T / };
+
+    return $worker;
+}
 
 sub any_of { return $_[ rand @_ ] }
 
