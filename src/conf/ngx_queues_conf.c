@@ -124,6 +124,22 @@ ngx_queues_conf_merge_loc(ngx_conf_t *cf, void *parent, void *child)
     ngx_queues_conf_loc_t *prev = parent;
     ngx_queues_conf_loc_t *conf = child;
 
+    ngx_http_core_loc_conf_t  *clcf;
+
+    /* a "queues_auth off" that was meant for inboxes also opens the APIs */
+
+    if (conf->auth == NGX_CONF_UNSET && prev->auth == 0
+        && conf->api && !conf->api->open && conf->enqueue == NULL)
+    {
+        clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
+
+        ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                      "\"%s\" in location \"%V\" inherits \"queues_auth off\", "
+                      "so its clients need no credential: move \"queues_auth "
+                      "off;\" into each location that should be open",
+                      conf->directive, &clcf->name);
+    }
+
     /* "verify=" replaces the credential, unless its location asks for both */
 
     if (conf->auth == 1) {

@@ -86,6 +86,10 @@ ngx_queues_param_reader_t  ngx_queues_param_bare;       /* without "=" */
 ngx_queues_param_reader_t  ngx_queues_param_text;
 ngx_queues_param_reader_t  ngx_queues_param_complex;
 
+/* Spells "X-Event-Id" as "x_event_id", in cf->temp_pool. */
+ngx_int_t ngx_queues_param_variable_name(ngx_conf_t *cf, ngx_str_t *text,
+    ngx_str_t *name);
+
 
 #define NGX_QUEUES_PARAM_AMOUNT_LEN  (NGX_INT64_LEN + sizeof("ms"))
 

@@ -217,11 +217,104 @@ ngx_queues_param_text(ngx_conf_t *cf, const ngx_queues_param_t *param,
 }
 
 
+ngx_int_t
+ngx_queues_param_variable_name(ngx_conf_t *cf, ngx_str_t *text, ngx_str_t *name)
+{
+    size_t  i;
+
+    name->len = text->len;
+
+    name->data = ngx_pnalloc(cf->temp_pool, name->len);
+    if (name->data == NULL) {
+        return NGX_ERROR;
+    }
+
+    for (i = 0; i < name->len; i++) {
+        name->data[i] = text->data[i] == '-' ? '_' : ngx_tolower(text->data[i]);
+    }
+
+    return NGX_OK;
+}
+
+
+static u_char *
+ngx_queues_param_word_end(u_char *p)
+{
+    while (isalnum(*p) || *p == '_') {
+        p++;
+    }
+
+    return p;
+}
+
+
+/*
+ * nginx reads "$http_x-id" as the header X and the text "-id".  Any header name
+ * makes a valid variable, so nginx itself reports nothing.
+ */
+
+static ngx_int_t
+ngx_queues_param_check_variable(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    u_char *start)
+{
+    u_char      *end;
+    ngx_str_t    parsed, typed, meant;
+    const char  *omitted;
+
+    end = ngx_queues_param_word_end(start);
+    parsed = (ngx_str_t) { end - start, start };
+
+    while (end[0] == '-' && isalnum(end[1])) {
+        end = ngx_queues_param_word_end(end + 1);
+    }
+
+    typed = (ngx_str_t) { end - start, start };
+    omitted = "";
+
+    if (typed.len == parsed.len) {
+        return NGX_OK;
+    }
+
+    if (param->flags & NGX_QUEUES_PARAM_SECRET) {
+        typed.len = parsed.len + 1;
+        omitted = "...";
+    }
+
+    if (ngx_queues_param_variable_name(cf, &typed, &meant) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_text_starts(&meant, "http_")
+        || ngx_queues_text_starts(&meant, "sent_http_")
+        || ngx_queues_text_starts(&meant, "upstream_http_"))
+    {
+        ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+                           "\"$%V%s\" in \"%s=\" of \"%V\" is the variable "
+                           "\"$%V\" followed by constant text: write "
+                           "\"$%V%s\", or \"${%V}\" if the text is intended",
+                           &typed, omitted, param->name, cf->args->elts,
+                           &parsed, &meant, omitted, &parsed);
+    }
+
+    return NGX_OK;
+}
+
+
 const char *
 ngx_queues_param_complex(ngx_conf_t *cf, const ngx_queues_param_t *param,
     ngx_str_t *value, void *field)
 {
+    size_t                            i;
     ngx_http_compile_complex_value_t  ccv = { .cf = cf, .value = value };
+
+    for (i = 0; i < value->len; i++) {
+        if (value->data[i] == '$'
+            && ngx_queues_param_check_variable(cf, param, &value->data[i + 1])
+               != NGX_OK)
+        {
+            return NGX_CONF_ERROR;
+        }
+    }
 
     ccv.complex_value = ngx_palloc(cf->pool, sizeof(ngx_http_complex_value_t));
 

@@ -125,6 +125,7 @@ ngx_queues_conf_check_targets(ngx_conf_t *cf)
     const char                *problem;
     ngx_queues_conf_main_t    *qmcf;
     ngx_queues_conf_target_t  *targets;
+    ngx_http_core_loc_conf_t  *clcf;
 
     qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
     targets = qmcf->push.targets.elts;
@@ -136,6 +137,17 @@ ngx_queues_conf_check_targets(ngx_conf_t *cf)
             ngx_log_error(NGX_LOG_WARN, cf->log, 0,
                           "\"queues_push_target %V\" cannot deliver: %s",
                           &targets[i].name, problem);
+        }
+
+        clcf = targets[i].ctx->loc_conf[ngx_http_core_module.ctx_index];
+
+        if (!clcf->internal && !clcf->named) {
+            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                          "location \"%V\" of \"queues_push_target %V\" is not "
+                          "internal, so clients can bypass the queue and its "
+                          "authentication: add \"internal;\", or give the "
+                          "target its own internal location",
+                          &clcf->name, &targets[i].name);
         }
     }
 }

@@ -38,7 +38,7 @@ sub warns {
     return;
 }
 
-sub target { return "location /app { queues_push_target app o/p/*; $_[0] }" }
+sub target { return "location /app { internal; queues_push_target app o/p/*; $_[0] }" }
 
 my $pushed = 'queues_queue o/p/inbox push=app;';
 my $off = '"queues_push_target app" cannot deliver: push is off';
@@ -62,12 +62,64 @@ warns('more declared queues than the limit',
       'declares more queues than "queues_project_limit o/* queues=1" allows');
 
 warns("a target with '$_'", { locations => target($_) }, 'has no handler')
-    for '', 'internal; proxy_http_version 1.1;';
+    for '', 'proxy_http_version 1.1;';
 warns("a target with '$_'", { locations => target($_) }, 'its own location')
     for 'queues_enqueue o/p/inbox;', 'queues_health;';
 warns("a target with '$_'", { locations => target($_) })
     for 'return 204;', 'rewrite ^ /other last;', 'try_files /none @app;',
         "if (\$host) { $proxy }", 'fastcgi_pass 127.0.0.1:1;';
+
+my $target = "queues_push_target app o/p/*; $proxy";
+
+warns("a public target at '$_'", { locations => "location $_ { $target }" },
+      'location "/app" of "queues_push_target app" is not internal')
+    for '/app', '= /app';
+warns('a named target', { locations => "location \@app { $target }" });
+warns('a target within an internal location',
+      { locations => "location /a { internal; location /a/b { $target } }" });
+
+my $no_push = "$queue queues_push off;";
+my @apis = ('queues_api', 'queues_pubsub_api o', 'queues_queen_api o/p',
+            'queues_sqs_api o/p', 'queues_metrics');
+my $nested = 'if ($args) { set $a 1; } limit_except GET { allow all; }';
+my $inherits = 'in location "/a" inherits "queues_auth off"';
+
+for my $api (@apis) {
+    my ($directive) = split / /, $api;
+
+    warns("$directive in an open server",
+          { http => $no_push, locations => "queues_auth off; location /a { $api; $nested }" },
+          qq{"$directive" $inherits});
+}
+
+warns('an API in an open "http" block', { http => "$no_push queues_auth off;",
+      locations => 'location /a { queues_api; }' }, $inherits);
+warns('an API in an open location', { http => $no_push,
+      locations => 'location / { queues_auth off; location /a { queues_api; } }' }, $inherits);
+warns("'$_' in an open server",
+      { http => $no_push, locations => "queues_auth off; location /a { $_; $nested }" })
+    for 'queues_api; queues_auth off', 'queues_api; queues_auth on', 'queues_health',
+        'queues_enqueue o/p/inbox';
+
+sub enqueue { return { locations => "location / { queues_enqueue o/other/inbox $_[0]; }" } }
+
+warns("deduplication_id=$_->[0]", enqueue("deduplication_id=$_->[0]"),
+      qq{discarded as duplicates: use a variable, as in "deduplication_id=\$$_->[1]"})
+    for [qw/X-GitHub-Delivery http_x_github_delivery/], [qw/http_x-id http_x_id/],
+        [qw/arg_id arg_id/], [qw/1 http_idempotency_key/], [qw/a.b-c http_idempotency_key/];
+warns("a hyphen in $_", enqueue($_ . '$http_X-GitHub-Delivery'),
+      '"$http_X" followed by constant text: write "$http_x_github_delivery", or "${http_X}"')
+    for qw/deduplication_id= group_id= delay= body= attribute=id:/;
+warns('a hyphen in a header value, which may be secret',
+      enqueue('set_header=X-Token:$http_user-s3cret'), 'write "$http_user_..."');
+warns('hyphens in several variables',
+      enqueue('body=$http_sha-256-$upstream_http_x-user:$sent_http_x-id'),
+      map { qq{write "\$$_"} } qw/http_sha_256 upstream_http_x_user sent_http_x_id/);
+warns('a hyphen in the group of a gate', { http => 'queues_gate o/p/g;',
+      locations => "location / { queues_wait o/p/g group_id=\$http_x-tenant; $proxy }" },
+      '"$http_x-tenant" in "group_id=" of "queues_wait"');
+warns('intended hyphens and constants',
+      enqueue('group_id=a-b deduplication_id=${http_a}-b-$http_c-$host-d-$http_e-'));
 
 warns('a misspelled queue', { locations => 'location / { queues_enqueue o/p/inbx; }' },
       '"queues_enqueue o/p/inbx" names none of');

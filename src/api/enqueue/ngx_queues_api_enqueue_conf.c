@@ -163,6 +163,44 @@ ngx_queues_api_enqueue_read_delay(ngx_conf_t *cf,
 }
 
 
+static const char *
+ngx_queues_api_enqueue_read_deduplication(ngx_conf_t *cf,
+    const ngx_queues_param_t *param, ngx_str_t *value, void *field)
+{
+    ngx_str_t    name = ngx_string("idempotency_key");
+    const char  *prefix = "http_";
+
+    if (ngx_http_script_variables_count(value)) {
+        return ngx_queues_param_complex(cf, param, value, field);
+    }
+
+    /* the text is probably a header name, or a variable without its "$" */
+
+    if (strpbrk((char *) value->data, "-_")
+        && ngx_queues_base_name_check(value, NGX_QUEUES_BASE_HEADER_NAME_MAX)
+           == NGX_OK)
+    {
+        if (ngx_queues_param_variable_name(cf, value, &name) != NGX_OK) {
+            return NGX_CONF_ERROR;
+        }
+
+        if (ngx_queues_text_starts(&name, "http_")
+            || ngx_queues_text_starts(&name, "arg_"))
+        {
+            prefix = "";
+        }
+    }
+
+    ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+                       "\"deduplication_id=%V\" in \"queues_enqueue\" is "
+                       "constant, so requests after the first are discarded as "
+                       "duplicates: use a variable, as in "
+                       "\"deduplication_id=$%s%V\"", value, prefix, &name);
+
+    return ngx_queues_param_complex(cf, param, value, field);
+}
+
+
 #define ngx_queues_api_enqueue_field(member)                                  \
     ngx_queues_param_field(ngx_queues_api_enqueue_directive_t, member)
 
@@ -198,7 +236,7 @@ static const ngx_queues_param_t  ngx_queues_api_enqueue_params[] = {
       ngx_queues_api_enqueue_field(enqueue.delay) },
     { "group_id", ngx_queues_param_complex,
       ngx_queues_api_enqueue_field(enqueue.group) },
-    { "deduplication_id", ngx_queues_param_complex,
+    { "deduplication_id", ngx_queues_api_enqueue_read_deduplication,
       ngx_queues_api_enqueue_field(enqueue.deduplication) },
     { .name = NULL }
 };
