@@ -133,13 +133,23 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "\"queues_enqueue\" can return 503 and queues can displace the cache",
         "set maxmemory-policy to \"noeviction\", or use a volatile-* policy "
         "and give each project a \"queues_project_limit ORG/PROJECT "
-        "memory=SIZE\", in total at most a quarter of maxmemory" },
+        "memory=SIZE\", in total at most a quarter of maxmemory; keep a cache "
+        "out of the queues' database (\"queues_redis_database\")" },
 
     [NGX_QUEUES_CHECK_EVICTED_KEYS] = {
         ngx_string("evicted_keys"), NGX_QUEUES_LEVEL_WARN,
         "messages may have been lost or duplicated",
         "stop the eviction, check your queues, then run \"CONFIG "
         "RESETSTAT\" to clear this finding" },
+
+    [NGX_QUEUES_CHECK_SHARED_DATABASE] = {
+        ngx_string("shared_database"), NGX_QUEUES_LEVEL_WARN,
+        "a cache seems to use the queues' database, and clearing it with "
+        "FLUSHDB deletes every queue",
+        "move the cache to another database; change \"queues_redis_database\" "
+        "only in a new deployment, because that hides the existing queues; if "
+        "there is no cache, or it cannot run FLUSHDB, add "
+        "\"queues_redis_accept shared_database;\"" },
 
     [NGX_QUEUES_CHECK_NO_REPLICA_WAIT] = {
         ngx_string("no_replica_wait"), NGX_QUEUES_LEVEL_WARN,
@@ -265,9 +275,11 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
 
     [NGX_QUEUES_CHECK_SHARED_CACHE] = {
         ngx_string("shared_cache"), NGX_QUEUES_LEVEL_NOTE,
-        "messages are safe, and growing queues displace cached keys",
-        "if no cached key may be evicted for a message, give the queues their "
-        "own Redis" },
+        "messages are not evicted, and growing queues displace cached keys",
+        "keep the cache out of the queues' database "
+        "(\"queues_redis_database\"), and deny its Redis user FLUSHALL, in a "
+        "cluster also FLUSHDB; if no cached key may be evicted for a message, "
+        "give the queues their own Redis" },
 
     [NGX_QUEUES_CHECK_PARTIAL_WAIT] = {
         ngx_string("partial_wait"), NGX_QUEUES_LEVEL_NOTE,

@@ -43,6 +43,8 @@ my $cli = NgxQueues::Cli->new(server => $server);
 my $admin = $redis->client;
 my $serial = 0;
 
+$admin->call(SELECT => 1);    # the cache has its own database
+
 sub cached { return scalar @{ $admin->call(KEYS => 'cache:*') } }
 
 # Writes more than twice maxmemory. The expiry is long, so that volatile-ttl would
