@@ -41,7 +41,7 @@ ngx_queues_conf_required(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     if (qmcf->secret_file.len == 0) {
         return ngx_queues_conf_error(cf,
                       "\"%s\" needs a secret: generate one with \"openssl rand "
-                      "-base64 48 > FILE\" and add \"queues_secret_file "
+                      "-base64 48 >> FILE\" and add \"queues_secret_file "
                       "FILE;\" to \"http\"", qmcf->used);
     }
 

@@ -41,7 +41,7 @@ our @wrong = (
     ['queues_secret_file $TEST_NGINX_SECRET_FILE;',
      'needs Redis: add "queues_redis unix:PATH;" or "queues_redis HOST:PORT'],
     ['queues_redis 127.0.0.1:1;',
-     'needs a secret: generate one with "openssl rand -base64 48 > FILE"'],
+     'needs a secret: generate one with "openssl rand -base64 48 >> FILE"'],
     ['queues_redis 127.0.0.1:1; queues_secret_file $TEST_NGINX_SECRET_FILE;',
      'has no credentials to check: add "queues_api_keys FILE;"'],
     ["$base queues_redis 127.0.0.1:1;", '"queues_redis" directive is duplicate'],

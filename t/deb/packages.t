@@ -168,21 +168,21 @@ like(sh('queuectl --version'), qr/^queuectl \Q$version\E /, 'queuectl');
 
 # set up, and try
 
-page('Configure', 0);
+page('Configure', $_) for 0, 1;
 is(said('stat -c "%U %a" /etc/nginx/queues.* ~/queues.key'),
    join("\n", ('root 600') x 3), 'who can read the secrets');
 have('new', 1, 'it has been reloaded');
-like(page('Configure', 1), qr/^hello$/m, 'a message goes through');
+like(page('Configure', 2), qr/^hello$/m, 'a message goes through');
 
-is($root->run(lines('Configure', 2)) >> 8, 1, "doctor rejects Debian's redis.conf");
+is($root->run(lines('Configure', 3)) >> 8, 1, "doctor rejects Debian's redis.conf");
 
 my $advice = $root->out;
 
 is(join(' ', $advice =~ /^(?:warn|error): (\w+)/mg), 'no_aof no_maxmemory',
    'for the reasons that the page gives');
 like($advice, qr/"\Q$_\E/i, "the page follows its advice: $_")
-    for map { /^redis-cli (config [a-z ]*[a-z])/ } lines('Configure', 3);
-like(page('Configure', 3), qr/^No problems found\.\n\z/m, 'doctor accepts the result');
+    for map { /^redis-cli (config [a-z ]*[a-z])/ } lines('Configure', 4);
+like(page('Configure', 4), qr/^No problems found\.\n\z/m, 'doctor accepts the result');
 
 sh('queuectl send first durable');
 sh('service redis-server restart');

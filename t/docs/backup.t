@@ -182,7 +182,7 @@ sub queuectl {
     my ($name, $commands) = @_;
 
     return $e->script($name, "export QUEUES_URL=http://127.0.0.1:${\ $e->port(8080)} "
-                             . "QUEUES_KEY=\$KEY\nPATH=\$PATH:$top/build\n$commands");
+                             . "QUEUES_KEY=\$KEY\n$commands");
 }
 
 sub step { return block('docs/operate/backup.md', $_[0]) }

@@ -10,7 +10,6 @@ use warnings;
 use List::Util 'sum0';
 use Test::More;
 
-use NgxQueues::Cli;
 use NgxQueues::Client;
 use NgxQueues::Docs 'block';
 use NgxQueues::Example;
@@ -135,8 +134,6 @@ subtest 'a new secret and a new API key' => sub {
     is((stat "$e->{dir}/etc/nginx/queues.secret")[2] & 077, 0,
        'the file is for its owner alone');
 
-    symlink NgxQueues::Cli::binary(), "$e->{dir}/bin/queuectl" or die $!;
-
     my $step = sub { $e->script($_[0], block('docs/security.md', $_[1])) };
     my $as = sub { bearer(slurp("$e->{dir}/home/$_[0].key") =~ s/\n//r) };
     my $send = sub {
@@ -231,7 +228,6 @@ subtest 'two-hosts' => sub {
     $e->{replace}{'10.0.0.0/8'} = '127.0.0.0/8';
     $e->certificate('etc/nginx/tls/fullchain.pem', 'etc/nginx/tls/privkey.pem',
                     'queues.example.com');
-    $e->install('queues.keys', 'etc/nginx/queues.keys');
     $e->sh('Set up');
     $e->redis('../one-server/redis.conf', by_socket($e));
     $e->nginx('nginx.conf');

@@ -37,7 +37,7 @@ symlink $guides->dir, $shell->dir . '/home/guides' or die "symlink: $!\n";
 $guides->follow(map {
     +{ %$_, text => $_->{text} =~ s{/usr/share/doc/[\w-]+/(?:docs)?}{$top/docs/}gr
                                =~ s{/docs/ }{/docs }r }
-} grep { $_->{text} =~ /keys create/ } blocks('docs/install.md'));
+} grep { $_->{text} =~ m{keys create|debian/queues\.conf} } blocks('docs/install.md'));
 
 for my $file (glob "$folder/*.conf") {
     spurt($file, $shell->replaced($guides->with_ports(slurp($file)))

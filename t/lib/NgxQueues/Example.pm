@@ -28,6 +28,8 @@ use IO::Socket::INET;
 use JSON::PP ();
 use Test::More ();
 
+use NgxQueues::Cli;
+use NgxQueues::Docs 'block';
 use NgxQueues::Process qw/spawn gone reap free_port temp_dir spurt slurp
                           sanitizer_env sanitizer_reports/;
 use NgxQueues::Tls;
@@ -81,6 +83,7 @@ sub new {
     spurt("$dir/bin/$_", "#!/bin/bash\n$pretend{$_}\n", 0755)
         for keys %pretend;
     spurt("$dir/env", '');
+    symlink NgxQueues::Cli::binary(), "$dir/bin/queuectl" or die "symlink: $!";
 
     return $self;
 }
@@ -141,8 +144,11 @@ sub sh {
 
     die "$self->{name} has no $heading" if !defined $section;
 
+    my $linked = $section =~ /install\.md#create-the-secret/
+                 ? block('docs/install.md', qr/keys create admin/) : '';
+
     return $self->script($heading // 'all of them',
-                         join '', $section =~ /^```sh\n(.*?)^```$/msg);
+                         join '', $linked, $section =~ /^```sh\n(.*?)^```$/msg);
 }
 
 sub script {
