@@ -82,7 +82,8 @@ endif
 # the tests that start their own topology.
 
 CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
-    queues/receipts queues/waiters queues/wake_ups queues/redrive queen/tx queen/walkthrough \
+    queues/receipts queues/waiters queues/wake_ups queues/failed_node \
+    queues/redrive queen/tx queen/walkthrough \
     pubsub/snapshots pubsub/grpc_calls push/location sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
     queues/job_keys queues/groups replies/nodes replies/pull backlog/same_results \
@@ -121,7 +122,7 @@ BACKLOG_SOAK := $(call tests,soak/backlog)
 MOUNTS_SOAK  := $(call tests,soak/mounts)
 REPLIES_SOAK := $(call tests,soak/replies soak/reloads soak/gates)
 
-OLD_UPGRADE_TESTS := $(filter-out t/compat/0.4.0/%, \
+OLD_UPGRADE_TESTS := $(filter-out t/compat/0.5.0/%, \
                          $(call tests,compat/* compat/*/*))
 
 # It also runs this, whose npm packages take minutes to install.

@@ -94,6 +94,16 @@ location = /_replay_all {
 END
 }
 
+if (release_at_least('0.5.0')) {
+    $features{http} .= "queues_gate acme/shop/app max_concurrency=8 without_redis=reject;\n";
+    $features{server} .= <<"END";
+location /gated/ {
+    queues_wait acme/shop/app timeout=5m;
+    proxy_pass http://127.0.0.1:${\ $app->port};
+}
+END
+}
+
 my $site = NgxQueues::Release->new(redis => { aof => 1 }, acl => release_at_least('0.4.0'),
                                    $first_release ? () : %features);
 my $release = $site->server;
@@ -890,6 +900,111 @@ $since_0_4{'pushed-replies'} = sub {
 
 %scenarios = (%scenarios, %since_0_4) if release_at_least('0.4.0');
 
+my %since_0_5;
+
+$since_0_5{'job-keys'} = sub {
+    my $queue = queue();
+
+    $queue->send({ body => 'running', key => 'running' });
+
+    my @held = $queue->receive;
+    my ($kept) = $queue->send({ body => 'kept', key => 'kept' },
+        map { { body => $_, key => $_, delaySeconds => 3600 } } qw/replaced cancelled/);
+
+    view($queue->path, $queue->path('/messages?key=replaced'));
+
+    return sub {
+        is(($queue->send({ body => 'dropped', key => 'kept', ifExists => 'keep' }))[0], $kept,
+           'a key keeps its job');
+        $queue->send({ body => 'replacement', key => 'replaced' },
+                     { body => 'next', key => 'running', ifExists => 'keep' });
+        expect($queue->post('/messages/delete', { keys => ['cancelled'] }), 200);
+        is($queue->counts, '3 1 0', 'keys replace and cancel the delayed jobs');
+        is_deeply([sort map { $_->{body} } $queue->drain], [qw/kept next replacement/],
+                  "a running job's key is free");
+        is($queue->ack(@held), 'ok', 'and its handle acknowledges');
+    };
+};
+
+$since_0_5{'parked-retries'} = sub {
+    my $queue = queue(maxInFlightPerGroup => 1, retryPolicy => { delaysSeconds => [3600] });
+    my ($id) = $queue->send(map { { body => $_, groupId => 'a' } } qw/parked waiting running/);
+
+    $queue->fail(0, 'declined', $queue->receive) for 1, 2;
+
+    my @held = $queue->receive;
+
+    # A receive parks the due retry, because its group has no free slot.
+
+    run_now($queue, $id);
+    $queue->receive;
+    view($queue->path, $queue->path('/messages?state=retrying'));
+
+    return sub {
+        is(bodies($queue->drain), '', 'a parked retry waits for the slot');
+        is($queue->ack(@held), 'ok', 'which an ack frees');
+
+        my @retried = $queue->drain;
+
+        is_deeply([map { @$_{qw/body receiveCount/} } @retried], ['parked', 2],
+                  'it keeps its receive count');
+        $queue->ack(@retried);
+        $queue->send({ body => 'new', groupId => 'a' });
+        is(bodies($queue->drain), 'new', 'a waiting retry holds no slot');
+        is($queue->get->{json}{counts}{retrying}, 1, 'and is still counted');
+    };
+};
+
+$since_0_5{'imported-secret'} = sub {
+    my $secret = 'whsec_' . encode_base64('a secret of 24 bytes ...', '');
+    my $hook = $site->subscribe(queue => queue(), signingSecret => $secret,
+        retryPolicy => { delaysSeconds => [60], pauseAfterSeconds => 3600 });
+
+    expect($hook->queue->post('/pause', {}), 200);
+    $hook->send('signed');
+    view($hook->{at});
+
+    return sub {
+        $hook->queue->post('/resume', {});
+        is($hook->verify(secrets => [$secret], $hook->wait(1)), '', 'it signs a delivery');
+        ok($hook->done, 'which is acknowledged');
+    };
+};
+
+my $gate = "$project/gates/app";
+
+sub gate_has {
+    my ($running, $waiting) = @_;
+
+    return wait_for {
+        my $counts = $client->get($gate)->{json}{counts};
+
+        $counts && !$counts->{incomplete}
+            && $counts->{running} == $running && $counts->{waiting} == $waiting;
+    } 60;
+}
+
+$since_0_5{'paused-gate'} = sub {
+    my ($name) = @_;
+
+    gate_has(0, 0);
+    expect($client->patch($gate, { maxConcurrency => 1 }), 200);
+    expect($client->post("$gate/pause", {}), 200);
+
+    return sub {
+        gate_has(0, 0);
+
+        my $request = $client->start(POST => "/gated/$name", 'a', timeout => 120);
+
+        ok(gate_has(0, 1), 'a request waits');
+        is(expect($client->post("$gate/resume", {}), 200)->{maxConcurrency}, 1,
+           'the changed limit is kept');
+        is(($client->wait_all([$request], 60))[0]{status}, 200, 'it runs after the resume');
+    };
+};
+
+%scenarios = (%scenarios, %since_0_5) if release_at_least('0.5.0');
+
 sub run_scenarios {
     my ($round, $writer, $get_reader) = @_;
     my $declared = qr/^(?:inbox|verified|events|archive|render|jobs)$/;
@@ -913,7 +1028,7 @@ sub run_scenarios {
                                        map { @{ $_->{queues} // [$_] } } @pair;
         }
 
-        # Only the current build has an index of waiting retries to measure.
+        # Releases before 0.5.0 have no index of waiting retries to measure.
 
         if (grep { ref eq 'HASH' && ref $_->{counts} && $_->{counts}{retrying} } @pair) {
             delete $_->{counts}{approximateBytes} for @pair;
@@ -958,6 +1073,20 @@ for my $nodes ([$release, $current], [$current, $release]) {
     NgxQueues::Metrics->new($sender, '/prometheus')->is('queues_reply_waiting_requests', 1, 60);
     reply($worker, take($worker, 'jobs'));
     is(summary($request), '200 re: wake', 'a waiting sender gets its reply from it');
+
+    next if !release_at_least('0.5.0');
+
+    my $path = '/gated/' . $queue->name;
+
+    $app->on($path, { hold => $path }, {});
+
+    my @gated = $sender->start(POST => $path, 'first', timeout => 120);
+
+    $app->wait(1, path => $path);
+    push @gated, $worker->start(POST => $path, 'second', timeout => 120);
+    ok(gate_has(1, 1), "both versions share a gate's only slot");
+    $app->release($path);
+    is(($_->{client}->wait_all([$_], 60))[0]{status}, 200, 'and take turns') for @gated;
 }
 
 my $traffic = NgxQueues::Traffic->new(queue(), at => [$release->client, $current->client]);

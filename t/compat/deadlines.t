@@ -19,9 +19,10 @@ use NgxQueues::Wait;
 plan skip_all => 'the release lacks these features' if !release_at_least('0.3.0');
 
 my $HOUR = 3600;
+my $DAY = 24 * $HOUR;
 
 # A scenario stores state, and returns checks for before and after its deadline,
-# which is at most two hours away.
+# which is at most two hours away. An optional third check runs a year later.
 
 my %scenarios;
 
@@ -221,6 +222,54 @@ $since_0_4{'stored replies'} = sub {
     };
 };
 
+my %since_0_5;
+
+$since_0_5{'receive rate limit'} = sub {
+    my ($site) = @_;
+    my $queue = queue($site, visibilityTimeoutSeconds => 10 * $HOUR,
+                      rateLimit => { messages => 1, periodSeconds => $HOUR, burst => 3 });
+
+    $queue->send('a' .. 'f');
+    $queue->drain;
+
+    return sub { is(bodies($queue->drain), '', 'the burst stays used up') },
+           sub { is(bodies($queue->drain), 'd e', 'two hours allow two messages') };
+};
+
+$since_0_5{'dead-lettering on expiry'} = sub {
+    my ($site) = @_;
+    my $dead = queue($site);
+    my $queue = queue($site, retentionSeconds => $HOUR, redrivePolicy =>
+        { deadLetterQueueId => $dead->name, maxReceiveCount => 5, onExpiry => 'deadLetter' });
+
+    $queue->send('expired');
+
+    return sub { is($queue->counts, '1 0 0', 'the message is kept') }, sub {
+        is($queue->counts, '0 0 0', 'the message expires');
+        is(bodies($dead->drain), 'expired', 'and is dead-lettered');
+    };
+};
+
+$since_0_5{'job for next year'} = sub {
+    my ($site) = @_;
+    my $queue = queue($site, retentionSeconds => 400 * $DAY, visibilityTimeoutSeconds => $HOUR);
+
+    $queue->send({ body => 'due', delaySeconds => 365 * $DAY },
+                 { body => 'keyed', delaySeconds => 366 * $DAY, key => 'k' });
+
+    my $is_waiting = sub {
+        is(bodies($queue->drain), '', 'none is received early');
+        is($queue->counts, '0 0 2', 'both are kept');
+    };
+
+    return $is_waiting, $is_waiting, sub {
+        is(bodies($queue->drain), 'due', 'the due one is received');
+        is(bodies(peek_all($queue, 'key=k')), 'keyed', 'the other still has its key');
+    };
+};
+
+%scenarios = (%scenarios, %since_0_5) if release_at_least('0.5.0');
+
 my %features;
 
 if (release_at_least('0.4.0')) {
@@ -243,7 +292,7 @@ for my $writer_version (qw/release current/) {
 
         $site->route_to($node);
         subtest("$_ of the $writer_version node, $description", $checks{$_}[$phase])
-            for sort keys %checks;
+            for grep { $checks{$_}[$phase] } sort keys %checks;
     };
 
     $writer->start;
@@ -264,6 +313,13 @@ for my $writer_version (qw/release current/) {
     $writer->redis->advance(2 * $HOUR);
     $reader->start;
     $run_checks->($reader, 1, 'when due');
+
+    if (release_at_least('0.5.0')) {
+        $reader->quit;
+        $writer->redis->advance(365 * $DAY);
+        $reader->start;
+        $run_checks->($reader, 2, 'a year later');
+    }
 
     $_->finish for $current, $site;
 }

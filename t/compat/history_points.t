@@ -62,7 +62,8 @@ sub has_history {
     my ($node, $name) = @_;
     my %first_hour = (%{ $minutes[1] }, acknowledged => 2,
                       sent => sum map { $_->{sent} } @minutes[0, 1]);
-    my @added = $node == $current ? (retrying => 0, failedAttempts => 0) : ();
+    my @added = $node == $current || release_at_least('0.5.0')
+                ? (retrying => 0, failedAttempts => 0) : ();
 
     $site->route_to($node);
     is_deeply($queue->get('/history')->{json}{points}, [map { +{ %$_, @added } } @minutes],

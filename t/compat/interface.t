@@ -12,8 +12,10 @@ use Test::More;
 
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Release qw/release_dir release_at_least differences/;
+use NgxQueues::Wait;
 
-my $site = NgxQueues::Release->new;
+my $site = NgxQueues::Release->new(
+    release_at_least('0.5.0') ? (acl => 1, http => 'queues_gate acme/shop/app;') : ());
 my $release = $site->server;
 my $current = $site->current(accept => '');
 
@@ -188,6 +190,43 @@ subscriptions create exports --url https://hooks.example.com/exports --paused --
 queues delete exports --yes
 END
 
+if (release_at_least('0.5.0')) {
+    my $secret_file = temp_dir() . '/secret';
+
+    spurt($secret_file, 'whsec_' . 'abcd' x 8, oct 600);
+    wait_for {
+        my $gate = $release->client->get('/v1/organizations/acme/projects/shop/gates/app');
+
+        $gate->{status} == 200 && !$gate->{json}{counts}{incomplete};
+    };
+
+    push @script, split /\n(?! )/, <<"END";
+queues create expired --retention 400d
+queues create mail --retention 400d --rate 100/m --burst 5 --retry 1h
+queues update mail --dead-letter-queue expired --max-receive-count 5 --on-expiry delete
+send mail first --delay 365d --job-key renewal
+send mail second --delay 365d --job-key renewal
+send mail third --job-key renewal --if-exists keep
+messages get mail --job-key renewal
+messages delete mail --job-key renewal --yes
+send mail welcome
+receive mail --visibility-timeout 30m
+peek mail --state running
+change-visibility HANDLE --visibility-timeout 0 --reason bounced
+peek mail --state retrying
+messages reasons mail
+subscriptions create expired --url https://hooks.example.com/expired --paused --retry 1m
+    --pause-after 1d --signing-secret-file $secret_file
+queues delete mail --yes
+queues delete expired --yes
+gates update app --max-concurrency 4 --max-concurrency-per-group 2 --max-waiting 10
+gates pause app --for 1h
+gates get app
+gates resume app
+gates list
+END
+}
+
 sub run_script {
     my ($node, $version) = @_;
     my $queuectl = $site->queuectl($node, $version);
@@ -205,7 +244,7 @@ sub run_script {
 
 my $expected = run_script($release, 'release');
 my $volatile = qr/(?:^id|Ids?|_id|At|Time|andle|Secret|AgeSeconds|estMessage|Timestamp)$
-                  | ^(?:queue|subscription|ezgh\.deadLetterSourceQueue)$/x;
+                  | ^(?:queue|subscription|pausedUntil|ezgh\.deadLetterSourceQueue)$/x;
 
 for my $pairing ([$current, 'release'], [$current, 'current'], [$release, 'current']) {
     is_deeply([differences($expected, run_script(@$pairing), $volatile)], [],
