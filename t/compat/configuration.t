@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# Configurations of the release load in the current build: its examples, and one that
-# has every directive and parameter. They may get new warnings.
+# Configurations of the release load in the current build, without a new warning:
+# its examples, and one that has every directive and parameter.
 
 use strict;
 use warnings;
@@ -40,11 +40,12 @@ sub loads {
 
         my ($loaded, $output) = $server->test_configuration;
 
-        { loaded => $loaded, output => $output };
+        { loaded => $loaded, output => $output, warnings => $output =~ s/.*\[warn\]//g };
     } release_module(), $ENV{NGX_QUEUES_MODULE};
 
     ok($old->{loaded}, "$name: the release loads it") or diag($old->{output});
-    ok($new->{loaded}, "$name: so does the current build") or diag($new->{output});
+    ok($new->{loaded} && $new->{warnings} <= $old->{warnings},
+       "$name: so does the current build") or diag($new->{output});
 
     return;
 }
