@@ -14,6 +14,7 @@ package NgxQueues::Dns;
 #                       and so on, unless bare => 1
 #     ttl               300
 #     rcode             'NXDOMAIN', 'SERVFAIL', 'REFUSED'
+#     AAAA_rcode        the same, for AAAA queries only
 #     drop              1: no answer
 #     delay             seconds before it
 #     hold              1: it waits for $dns->release

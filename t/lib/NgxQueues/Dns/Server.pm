@@ -120,7 +120,8 @@ sub answer {
 
     return if $down || $known->{drop};
 
-    my $rcode = $rcodes{ $known->{rcode} // 'NOERROR' };
+    my $error = $type == $numbers{AAAA} && $known->{AAAA_rcode};
+    my $rcode = $rcodes{ $error || $known->{rcode} || 'NOERROR' };
     my @records = $rcode ? () : records($name, $known, $type);
     my $body = join '', @records;
     my $long = !$tcp && ($known->{truncate} || 12 + length($question . $body)

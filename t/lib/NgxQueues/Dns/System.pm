@@ -1,0 +1,53 @@
+package NgxQueues::Dns::System;
+
+# Gives a test its own network, /etc/hosts, /etc/resolv.conf and name server.
+#
+#     my $system = system_dns(hosts => "127.0.0.2 pinned.test\n", 'resolv.conf' => ...);
+#
+# returns that NgxQueues::Dns. Call it first: it restarts the test in new namespaces.
+
+use strict;
+use warnings;
+
+use Exporter 'import';
+use Socket qw/AF_INET SOCK_DGRAM/;
+use Test::More;
+
+use NgxQueues::Dns;
+use NgxQueues::Process qw/spurt temp_dir/;
+
+our @EXPORT_OK = qw/system_dns at/;
+
+sub system_dns {
+    my (%files) = @_;
+
+    if (!$ENV{SYSTEM_DNS_IN_NAMESPACE}++) {
+        my @unshare = (qw/unshare --mount --net/, $< ? qw/--map-current-user --keep-caps/ : ());
+
+        plan skip_all => 'needs root or user namespaces' if system "@unshare true 2>/dev/null";
+        exec @unshare, $^X, (map { "-I$_" } @INC), $0 or die "unshare: $!\n";
+    }
+
+    my ($SIOCSIFFLAGS, $IFF_UP) = (0x8914, 1);
+    my $dir = temp_dir();
+
+    socket my $control, AF_INET, SOCK_DGRAM, 0 or die "socket: $!\n";
+    ioctl $control, $SIOCSIFFLAGS, my $request = pack('a16 s x22', 'lo', $IFF_UP) or die "lo: $!\n";
+
+    spurt("$dir/hosts", "127.0.0.1 localhost\n" . ($files{hosts} // ''));
+    spurt("$dir/resolv.conf", $files{'resolv.conf'} // "nameserver 127.0.0.1\n");
+
+    system(qw/mount --bind/, "$dir/$_", "/etc/$_") == 0 or die "mount\n" for qw/hosts resolv.conf/;
+
+    return NgxQueues::Dns->on_port(53);
+}
+
+# An answer with the addresses 127.0.0.N.
+
+sub at {
+    my @hosts = @_;
+
+    return { A => [ map { "127.0.0.$_" } @hosts ], ttl => 3600 };
+}
+
+1;
