@@ -8,6 +8,8 @@
 
 #include "ngx_queues_conf.h"
 
+#include <resolv.h>
+
 
 #define NGX_QUEUES_CONF_HOSTS        "/etc/hosts"
 #define NGX_QUEUES_CONF_RESOLV_CONF  "/etc/resolv.conf"
@@ -16,9 +18,6 @@
 
 /* the system ignores further ones */
 #define NGX_QUEUES_CONF_NAME_SERVERS_MAX  3
-
-/* a TTL of minutes would prolong the outage after a failover */
-#define NGX_QUEUES_CONF_CACHE_TIME   "valid=1s"
 
 
 typedef struct {
@@ -187,18 +186,67 @@ ngx_queues_conf_names_in_hosts(ngx_str_t *host)
 }
 
 
+/* Returns the host's entry in the running configuration, if DNS gave it. */
+
+static ngx_queues_conf_name_t *
+ngx_queues_conf_names_previous(ngx_cycle_t *old, ngx_str_t *host)
+{
+    ngx_uint_t               i;
+    ngx_queues_conf_main_t  *qmcf;
+    ngx_queues_conf_node_t  *seed;
+
+    qmcf = NULL;
+
+    /* that configuration may not have loaded this module */
+
+    for (i = 0; old && i < old->modules_n; i++) {
+        if (old->modules[i] == &ngx_queues_module) {
+            qmcf = ngx_http_cycle_get_module_main_conf(old, ngx_queues_module);
+        }
+    }
+
+    for (i = 0; qmcf && qmcf->redis.seeds && i < qmcf->redis.nseeds; i++) {
+        seed = &qmcf->redis.seeds[i];
+
+        if (seed->dns.source == NGX_QUEUES_CONF_DNS_SYSTEM
+            && ngx_queues_same_name(&seed->host, host))
+        {
+            return &seed->dns;
+        }
+    }
+
+    return NULL;
+}
+
+
+/* The system also finds names that its name servers lack, as with mDNS. */
+
+static ngx_uint_t
+ngx_queues_conf_names_in_dns(ngx_url_t *url)
+{
+    int     type;
+    u_char  answer[NS_PACKETSZ];
+
+    type = (url->addrs->sockaddr->sa_family == AF_INET) ? ns_t_a : ns_t_aaaa;
+
+    return res_query((char *) url->host.data, ns_c_in, type, answer,
+                     sizeof(answer)) != -1
+           || (h_errno != HOST_NOT_FOUND && h_errno != NO_DATA);
+}
+
+
 /*
- * Repeats the system's search, to learn which name it found.  Leaves dns_name
- * empty if the addresses did not come from DNS, where the same name may belong
- * to another server.
+ * Repeats the system's search, to learn which name it found.  Sets no source if
+ * the addresses did not come from DNS, where the same name may belong to
+ * another server.
  */
 
 static ngx_int_t
 ngx_queues_conf_names_complete(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns,
-    ngx_queues_conf_node_t *seed)
+    ngx_queues_conf_node_t *seed, ngx_queues_conf_name_t *previous)
 {
     u_char      *p;
-    ngx_str_t    host, *domains;
+    ngx_str_t    host, name, *domains;
     ngx_url_t    url;
     ngx_uint_t   i, dots, ndomains, bare;
 
@@ -228,7 +276,7 @@ ngx_queues_conf_names_complete(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns,
         ngx_memzero(&url, sizeof(ngx_url_t));
 
         p = ngx_pnalloc(cf->pool,
-                        host.len + 2 + (i == bare ? 0 : domains->len));
+                        host.len + 3 + (i == bare ? 0 : domains->len));
         if (p == NULL) {
             return NGX_ERROR;
         }
@@ -241,11 +289,24 @@ ngx_queues_conf_names_complete(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns,
             p = ngx_sprintf(p, "%V.", domains++);
         }
 
+        *p = '\0';
+
         url.host.len = p - url.host.data;
 
+        name.data = url.host.data;
+        name.len = url.host.len - 1;
+
         if (ngx_inet_resolve_host(cf->temp_pool, &url) == NGX_OK) {
-            seed->dns_name.data = url.host.data;
-            seed->dns_name.len = url.host.len - 1;
+            seed->dns.source = NGX_QUEUES_CONF_DNS_SYSTEM;
+            seed->dns.name = name;
+            seed->dns.answered = ngx_queues_conf_names_in_dns(&url);
+            break;
+        }
+
+        /* the name is missing, and a later domain has another server */
+
+        if (previous && ngx_queues_same_name(&previous->name, &name)) {
+            seed->naddrs = 0;
             break;
         }
     }
@@ -254,21 +315,70 @@ ngx_queues_conf_names_complete(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns,
 }
 
 
-static ngx_resolver_t *
-ngx_queues_conf_names_resolver(ngx_conf_t *cf, ngx_array_t *servers)
+static ngx_int_t
+ngx_queues_conf_names_source(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns,
+    ngx_queues_conf_node_t *seed)
 {
-    if (ngx_queues_conf_names_add(servers, "%*s", NGX_QUEUES_CONF_CACHE_TIME,
-                                  sizeof(NGX_QUEUES_CONF_CACHE_TIME) - 1)
-        != NGX_OK)
+    ngx_uint_t               i;
+    ngx_queues_conf_name_t  *previous;
+
+    previous = ngx_queues_conf_names_previous(cf->cycle->old_cycle,
+                                              &seed->host);
+
+    if (seed->named && seed->naddrs
+        && ngx_queues_conf_names_complete(cf, dns, seed, previous) != NGX_OK)
     {
-        return NULL;
+        return NGX_ERROR;
     }
 
-    return ngx_resolver_create(cf, servers->elts, servers->nelts);
+    if (seed->naddrs) {
+        seed->dns.ipv4_only = 1;
+
+        for (i = 0; i < seed->naddrs; i++) {
+            if (seed->addrs[i].sockaddr->sa_family != AF_INET) {
+                seed->dns.ipv4_only = 0;
+            }
+        }
+
+        return NGX_OK;
+    }
+
+    if (previous == NULL) {
+        seed->dns.source = NGX_QUEUES_CONF_DNS_EITHER;
+        seed->dns.name = seed->host;
+        return NGX_OK;
+    }
+
+    /* without its addresses, which may be from before a failover */
+
+    seed->dns = *previous;
+    seed->dns.name.data = ngx_pstrdup(cf->pool, &previous->name);
+
+    return seed->dns.name.data ? NGX_OK : NGX_ERROR;
 }
 
 
-/* The same name servers with their own cache, whose answers are recent. */
+static ngx_resolver_t *
+ngx_queues_conf_names_resolver(ngx_conf_t *cf, ngx_array_t *servers)
+{
+    ngx_resolver_t  *resolver;
+
+    resolver = ngx_resolver_create(cf, servers->elts, servers->nelts);
+
+    /*
+     * Answers expire immediately.  Even "valid=1s" keeps one for up to two
+     * seconds, in which another container can take the address.
+     */
+
+    if (resolver) {
+        resolver->valid = -1;
+    }
+
+    return resolver;
+}
+
+
+/* The same name servers without a cache. */
 
 static ngx_resolver_t *
 ngx_queues_conf_names_copy(ngx_conf_t *cf, ngx_resolver_t *original)
@@ -334,13 +444,35 @@ ngx_queues_conf_follow_names(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
         return NGX_ERROR;
     }
 
+    redis->system_resolver = ngx_queues_conf_names_resolver(cf, &dns.servers);
+    if (redis->system_resolver == NULL) {
+        return NGX_ERROR;
+    }
+
+#if (NGX_HAVE_INET6)
+    /* unlike the system, nginx fails a lookup if only its AAAA query fails */
+    redis->system_resolver->ipv6 = 0;
+#endif
+
     for (i = 0; i < redis->nseeds; i++) {
         seed = &redis->seeds[i];
 
-        if (seed->named && seed->naddrs
-            && ngx_queues_conf_names_complete(cf, &dns, seed) != NGX_OK)
-        {
+        if (ngx_queues_conf_names_source(cf, &dns, seed) != NGX_OK) {
             return NGX_ERROR;
+        }
+
+#if (NGX_HAVE_INET6)
+        redis->system_resolver->ipv6 |= !seed->dns.ipv4_only;
+#endif
+
+        if (seed->naddrs == 0) {
+            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                          "host not found in \"queues_redis %V\": %s until DNS "
+                          "has \"%V\" (without search domains); check the name "
+                          "for a typo", &seed->address,
+                          redis->nseeds > 1 ? "it is skipped"
+                                            : "requests get 503",
+                          &seed->dns.name);
         }
     }
 
@@ -351,7 +483,5 @@ ngx_queues_conf_follow_names(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
         }
     }
 
-    redis->system_resolver = ngx_queues_conf_names_resolver(cf, &dns.servers);
-
-    return redis->system_resolver ? NGX_OK : NGX_ERROR;
+    return NGX_OK;
 }

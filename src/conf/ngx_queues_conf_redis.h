@@ -23,6 +23,27 @@ typedef enum {
 } ngx_queues_conf_mode_e;
 
 
+/* the name servers that workers ask for a host */
+
+typedef enum {
+    NGX_QUEUES_CONF_DNS_NONE = 0,       /* an address, or /etc/hosts has it */
+    NGX_QUEUES_CONF_DNS_SYSTEM,         /* "resolver" is the backup */
+    NGX_QUEUES_CONF_DNS_RESOLVER,
+    NGX_QUEUES_CONF_DNS_EITHER          /* until one leads to Redis */
+} ngx_queues_conf_dns_e;
+
+
+/* A worker updates this with what its lookups show. */
+
+typedef struct {
+    ngx_queues_conf_dns_e  source;
+    ngx_str_t              name;        /* for the system's name servers */
+    unsigned               answered:1;  /* they have known the name */
+    unsigned               failing:1;   /* their last lookup failed */
+    unsigned               ipv4_only:1;
+} ngx_queues_conf_name_t;
+
+
 typedef struct {
     ngx_str_t         address;          /* for the log: no credentials */
     ngx_str_t         host;             /* DNS name or address; empty for a
@@ -32,8 +53,8 @@ typedef struct {
     ngx_addr_t       *addrs;            /* as the name resolved at start */
     ngx_uint_t        naddrs;           /* 0 if it did not resolve */
     ngx_uint_t        named;            /* host is a DNS name */
-    ngx_str_t         dns_name;         /* for the system's name servers;
-                                           empty: they must not be asked */
+
+    ngx_queues_conf_name_t  dns;
 } ngx_queues_conf_node_t;
 
 
@@ -112,7 +133,7 @@ char *ngx_queues_conf_set_redis_mode(ngx_conf_t *cf, ngx_command_t *cmd,
 ngx_int_t ngx_queues_conf_check_seeds(ngx_conf_t *cf,
     ngx_queues_conf_redis_t *redis);
 
-/* Creates the resolvers, and sets dns_name of the resolved seeds. */
+/* Creates the resolvers, and decides how each seed is looked up. */
 ngx_int_t ngx_queues_conf_follow_names(ngx_conf_t *cf,
     ngx_queues_conf_redis_t *redis);
 

@@ -161,22 +161,12 @@ ngx_queues_conf_resolve_seed(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis,
     seed->addrs = server->addrs;
     seed->naddrs = server->naddrs;
 
-    if (seed->naddrs) {
-        return NGX_OK;
-    }
-
-    if (redis->resolver == NULL) {
+    if (seed->naddrs == 0 && redis->resolver == NULL) {
         return ngx_queues_conf_error(cf,
                       "host not found in \"queues_redis %V\": correct the "
                       "name, or add \"resolver ADDRESS;\" to \"http\" so that "
                       "nginx can start before the name resolves", &server->url);
     }
-
-    ngx_log_error(NGX_LOG_WARN, cf->log, 0,
-                  "host not found in \"queues_redis %V\": %s until "
-                  "\"resolver\" finds it (without /etc/hosts or search "
-                  "domains); check the name for a typo", &server->url,
-                  redis->nseeds > 1 ? "it is skipped" : "requests get 503");
 
     return NGX_OK;
 }

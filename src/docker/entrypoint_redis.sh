@@ -54,9 +54,9 @@ full_name() {
     return 1
 }
 
-# nginx's resolver ignores search domains, so it could not follow a short name
-# to a new address. Completes the addresses whose indexes are in "pending", and
-# leaves there those that do not resolve yet.
+# nginx's resolver ignores search domains, so it could not find a short name that
+# appears after the start. Completes the addresses whose indexes are in
+# "pending", and leaves there those that do not resolve yet.
 
 complete_redis() {
     local i prefix host rest name unresolved=()

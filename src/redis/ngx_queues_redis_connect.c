@@ -23,8 +23,8 @@ ngx_queues_redis_link_connect(ngx_queues_redis_link_t *l)
     if (ngx_queues_redis_peers_select(l) != NGX_OK) {
         ngx_queues_redis_link_lost(l, 0,
                                    "the Redis host name is not resolved; check "
-                                   "that it is a full name, and \"resolver\" "
-                                   "or /etc/resolv.conf");
+                                   "that it exists and is a full name, and "
+                                   "\"resolver\" or /etc/resolv.conf");
         return;
     }
 

@@ -103,6 +103,8 @@ ngx_queues_redis_handshake_reply(ngx_queues_redis_link_t *l,
                && (reply->nelts == 0
                    || !ngx_queues_text_is(&reply->elts[0].str, "master")))
     {
+        l->peers.replica = 1;
+
         if (l->rejection) {
             l->moved = 1;
             ngx_queues_redis_link_drop(l,
@@ -439,12 +441,9 @@ ngx_queues_redis_handshake_failed(ngx_queues_redis_link_t *l, ngx_str_t *text)
 
     l->refused = ngx_queues_redis_error_permanent(text);
 
-    if (ngx_queues_redis_error_moved_on(rc)) {
-        l->peers.alive = ngx_current_msec;
-    }
-
     if (rc == NGX_QUEUES_REDIS_READONLY || rc == NGX_QUEUES_REDIS_MASTERDOWN) {
         l->moved = 1;
+        l->peers.replica = 1;
     }
 
     ngx_queues_redis_link_drop(l, reason);

@@ -21,6 +21,7 @@ ngx_queues_redis_init(ngx_cycle_t *cycle, ngx_queues_conf_redis_t *conf,
 
     ngx_queues_redis_deadline_init(conf->timeout);
     ngx_queues_redis_route_init();
+    ngx_queues_redis_peers_init();
 
     if (ngx_queues_redis_wake_init(wake) != NGX_OK) {
         return NGX_ERROR;

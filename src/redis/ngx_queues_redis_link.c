@@ -61,7 +61,6 @@ ngx_queues_redis_link_create(ngx_queues_conf_redis_t *conf,
     l->log_level = l->log.log_level;
 
     ngx_queues_redis_peers_set(l, node);
-    l->peers.alive = ngx_current_msec;
 
     ngx_queue_init(&l->unsent);
     ngx_queue_init(&l->sent);
@@ -204,8 +203,7 @@ ngx_queues_redis_link_ready(ngx_queues_redis_link_t *l)
     l->refused_since = 0;
     l->upload_timeout = 0;
 
-    l->peers.failures = 0;
-    l->peers.proven = l->peers.current;
+    ngx_queues_redis_peers_ready(l);
 
     ngx_queues_stat_gauge(l->role->gauge, 1);
 
@@ -393,6 +391,7 @@ ngx_queues_redis_link_close(ngx_queues_redis_link_t *l)
     ngx_queues_net_event_cancel(&l->alive);
     ngx_queues_net_event_cancel(&l->flush);
     ngx_queues_net_event_cancel(&l->dropping);
+    ngx_queues_net_event_cancel(&l->peers.resolved);
 
     if (l->reader) {
         ngx_queues_redis_reader_free(l->reader);
@@ -424,10 +423,9 @@ ngx_queues_redis_link_pause(ngx_queues_redis_link_t *l,
     ngx_queues_redis_link_state_e was)
 {
     ngx_msec_t  delay;
+    ngx_uint_t  naddrs;
 
     if (was == NGX_QUEUES_REDIS_LINK_READY) {
-        l->peers.alive = ngx_current_msec;
-
         if (ngx_current_msec - l->since >= NGX_QUEUES_REDIS_PROVED) {
             l->delay = NGX_QUEUES_REDIS_MIN_DELAY;
         }
@@ -451,8 +449,10 @@ ngx_queues_redis_link_pause(ngx_queues_redis_link_t *l,
 
     /* the other addresses are tried before it gets slower */
 
-    if (was == NGX_QUEUES_REDIS_LINK_READY || l->peers.naddrs == 0
-        || l->peers.turn % l->peers.naddrs == 0)
+    naddrs = ngx_queues_redis_peers_known(l)->naddrs;
+
+    if (was == NGX_QUEUES_REDIS_LINK_READY || naddrs == 0
+        || l->peers.turn % naddrs == 0)
     {
         l->delay = ngx_min(l->delay * 2, NGX_QUEUES_REDIS_MAX_DELAY);
     }

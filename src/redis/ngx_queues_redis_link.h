@@ -85,16 +85,25 @@ typedef struct {
 
 
 typedef struct {
-    ngx_addr_t                       *addrs;        /* the latest answer */
+    ngx_addr_t                       *addrs;
     ngx_uint_t                        naddrs;
+    ngx_queues_conf_dns_e             source;       /* NONE: the node's own */
+    ngx_pool_t                       *pool;
+} ngx_queues_redis_answer_t;
+
+
+typedef struct {
+    ngx_queues_redis_answer_t         known;
     ngx_uint_t                        turn;
     ngx_uint_t                        failures;     /* since the last READY */
-    ngx_msec_t                        alive;        /* when the name last had a
-                                                       Redis, in any role */
     ngx_queues_redis_address_t        current;      /* of the attempt */
-    ngx_queues_redis_address_t        proven;       /* of the last READY */
-    ngx_pool_t                       *pool;         /* of resolved ones */
+    ngx_queues_conf_dns_e             source;       /* of that address */
     ngx_resolver_ctx_t               *ctx;
+    ngx_event_t                       resolved;     /* posted */
+
+    unsigned                          replica:1;    /* this pass found one */
+    unsigned                          backup:1;     /* it gave the address */
+    unsigned                          provisional:1;  /* a lookup failed */
 } ngx_queues_redis_peers_t;
 
 
@@ -181,6 +190,10 @@ struct ngx_queues_redis_link_s {
 #define ngx_queues_redis_link_has_named_address(l)                            \
     ((l)->node->named && (l)->state >= NGX_QUEUES_REDIS_LINK_CONNECTING)
 
+/* The links of a shard share their addresses. */
+#define ngx_queues_redis_peers_known(l)                                       \
+    (&((l)->shard && (l)->leader ? (l)->leader : (l))->peers.known)
+
 #define ngx_queues_redis_password_outdated(l)                                 \
     ((l)->auth.accepted != (l)->conf->login.latest.version)
 
@@ -256,9 +269,11 @@ ngx_queues_conf_node_t *ngx_queues_redis_node_create(ngx_pool_t *pool,
     ngx_queues_conf_redis_t *conf, ngx_str_t *host, in_port_t port);
 
 /* _peers.c: addresses */
+void ngx_queues_redis_peers_init(void);
 void ngx_queues_redis_peers_set(ngx_queues_redis_link_t *l,
     ngx_queues_conf_node_t *node);
 void ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l);
+void ngx_queues_redis_peers_ready(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_peers_free(ngx_queues_redis_link_t *l);
 /* Sets the address of the attempt; NGX_DECLINED if none is known. */
 ngx_int_t ngx_queues_redis_peers_select(ngx_queues_redis_link_t *l);
@@ -266,10 +281,16 @@ ngx_int_t ngx_queues_redis_peers_select(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_peers_follow(ngx_queues_redis_link_t *l);
 /*
  * Prepares a lookup of the node's name, except for its handler.  Returns
- * NGX_NO_RESOLVER if no resolver knows the name, and NULL when out of memory.
+ * NGX_NO_RESOLVER if it must not be looked up, and NULL when out of memory.
  */
 ngx_resolver_ctx_t *ngx_queues_redis_peers_lookup(ngx_queues_redis_link_t *l,
-    ngx_uint_t turn);
+    ngx_uint_t backup);
+/*
+ * Records the result of a lookup.  Returns NGX_OK if it is conclusive: the
+ * name's own source has answered, or the name was removed.
+ */
+ngx_int_t ngx_queues_redis_peers_learn(ngx_queues_redis_link_t *l,
+    ngx_resolver_ctx_t *ctx);
 
 /* _password.c: reads the file again, unless that was just done */
 void ngx_queues_redis_password_refresh(ngx_queues_conf_login_t *login);

@@ -53,19 +53,18 @@ ngx_queues_redis_node_create(ngx_pool_t *pool, ngx_queues_conf_redis_t *conf,
     node->named = (rc == NGX_DECLINED);
 
     if (seed) {
-        node->dns_name = seed->dns_name;
+        node->dns = seed->dns;
 
-    } else if (conf->resolver == NULL) {
-        node->dns_name = node->host;
+    } else if (node->named) {
+        node->dns.source = conf->resolver ? NGX_QUEUES_CONF_DNS_RESOLVER
+                                          : NGX_QUEUES_CONF_DNS_SYSTEM;
+        node->dns.name = node->host;
     }
 
     if (rc == NGX_OK) {
         rc = ngx_queues_redis_node_addrs(pool, node, &addr, 1);
 
     } else if (node->named && seed && seed->naddrs) {
-
-        /* the name was resolved at startup, so it needs no resolver */
-
         rc = ngx_queues_redis_node_addrs(pool, node, seed->addrs, seed->naddrs);
     }
 

@@ -1,17 +1,42 @@
 
+/*
+ * Chooses the address of each connection attempt.  An address from an earlier
+ * lookup, or from other name servers, may belong to another Redis, which would
+ * confirm sends that are then lost.  So each attempt asks the name's own
+ * source, and uses anything else only if that fails or leads to a replica.
+ */
+
 #include "ngx_queues_redis_link.h"
 #include "../net/ngx_queues_net.h"
 
 
-#define NGX_QUEUES_REDIS_FALLBACK_DELAY  25000     /* ms */
+/* ms for which a new configuration's addresses need no lookup */
+#define NGX_QUEUES_REDIS_FRESH  1000
 
 #define ngx_queues_redis_peers_led(l)                                         \
     ((l)->leader && ngx_queues_redis_link_usable((l)->leader))
 
 
 static void ngx_queues_redis_peers_handler(ngx_resolver_ctx_t *ctx);
-static ngx_int_t ngx_queues_redis_peers_copy(ngx_queues_redis_link_t *l,
-    ngx_resolver_ctx_t *ctx);
+static void ngx_queues_redis_peers_connect_handler(ngx_event_t *ev);
+static ngx_int_t ngx_queues_redis_peers_store(ngx_queues_redis_link_t *l,
+    ngx_resolver_addr_t *from, ngx_uint_t naddrs, ngx_queues_conf_dns_e source);
+
+
+static ngx_msec_t  ngx_queues_redis_peers_loaded;
+
+
+void
+ngx_queues_redis_peers_init(void)
+{
+    ngx_queues_redis_peers_loaded = ngx_current_msec;
+
+    /* in a replacement worker, the slot still has the pid of the dead one */
+
+    if (ngx_processes[ngx_process_slot].pid > 0) {
+        ngx_queues_redis_peers_loaded -= NGX_QUEUES_REDIS_FRESH;
+    }
+}
 
 
 void
@@ -21,47 +46,52 @@ ngx_queues_redis_peers_set(ngx_queues_redis_link_t *l,
     ngx_queues_redis_peers_free(l);
 
     l->node = node;
-    l->peers.addrs = node->addrs;
-    l->peers.naddrs = node->naddrs;
-    l->peers.proven.socklen = 0;
+    l->peers.known.addrs = node->addrs;
+    l->peers.known.naddrs = node->naddrs;
+    l->peers.known.source = NGX_QUEUES_CONF_DNS_NONE;
 }
 
 
-/*
- * The system's name servers come first if they gave the first addresses: a
- * public "resolver" may have another address for a private endpoint.  The two
- * take turns, because either may be down or out of date.
- */
-
 ngx_resolver_ctx_t *
-ngx_queues_redis_peers_lookup(ngx_queues_redis_link_t *l, ngx_uint_t turn)
+ngx_queues_redis_peers_lookup(ngx_queues_redis_link_t *l, ngx_uint_t backup)
 {
-    ngx_str_t                *name;
-    ngx_resolver_t           *resolver;
+    ngx_uint_t                by_system;
     ngx_resolver_ctx_t       *ctx;
     ngx_queues_conf_redis_t  *conf;
 
     conf = l->conf;
-    resolver = conf->resolver;
-    name = &l->node->host;
 
-    if (l->node->dns_name.len && (resolver == NULL || turn % 2 == 0)) {
-        resolver = conf->system_resolver;
-        name = &l->node->dns_name;
+    switch (l->node->dns.source) {
+
+    case NGX_QUEUES_CONF_DNS_SYSTEM:
+        by_system = !backup || conf->resolver == NULL;
+        break;
+
+    case NGX_QUEUES_CONF_DNS_RESOLVER:
+        by_system = 0;
+        break;
+
+    case NGX_QUEUES_CONF_DNS_EITHER:
+        by_system = backup;
+        break;
+
+    default:
+        return NGX_NO_RESOLVER;
     }
 
-    ctx = resolver ? ngx_resolve_start(resolver, NULL) : NGX_NO_RESOLVER;
+    ctx = ngx_resolve_start(by_system ? conf->system_resolver : conf->resolver,
+                            NULL);
 
     if (ctx == NULL || ctx == NGX_NO_RESOLVER) {
         return ctx;
     }
 
-    ctx->name = *name;
+    ctx->name = by_system ? l->node->dns.name : l->node->host;
     ctx->data = l;
     ctx->timeout = conf->connect_timeout;
     ctx->cancelable = 1;
 
-    if (resolver == conf->resolver) {
+    if (!by_system) {
         ctx->timeout = ngx_min(conf->resolver_timeout, ctx->timeout);
     }
 
@@ -69,25 +99,54 @@ ngx_queues_redis_peers_lookup(ngx_queues_redis_link_t *l, ngx_uint_t turn)
 }
 
 
-/*
- * A name is looked up again before each attempt but the first: a failover may
- * have given it to another host.  If it cannot be, the addresses known so far
- * are still better than none.
- */
+/* A pass tries each known address, and then the other name servers. */
+
+static ngx_uint_t
+ngx_queues_redis_peers_backup_due(ngx_queues_redis_link_t *l)
+{
+    ngx_uint_t  tries, step;
+
+    tries = ngx_max(ngx_queues_redis_peers_known(l)->naddrs, 1);
+
+    if (l->node->dns.source == NGX_QUEUES_CONF_DNS_EITHER) {
+        return l->peers.failures / tries % 2;
+    }
+
+    step = l->peers.failures % (tries + 1);
+
+    if (step == 0) {
+        l->peers.replica = 0;
+    }
+
+    return step == tries && l->leader == NULL
+           && (l->node->dns.failing || l->peers.replica);
+}
+
 
 void
 ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l)
 {
-    ngx_uint_t           passes;
+    ngx_uint_t           fresh;
     ngx_resolver_ctx_t  *ctx;
 
-    /* a pass tries each address of an answer, and then the fallback */
+    l->peers.backup = 0;
+    l->peers.provisional = 0;
 
-    passes = l->peers.failures / (l->peers.naddrs + 1);
+    fresh = !l->failed && l->node->naddrs
+            && ngx_current_msec - ngx_queues_redis_peers_loaded
+               < NGX_QUEUES_REDIS_FRESH;
 
-    ctx = (l->node->named && (l->failed || l->peers.naddrs == 0)
-           && !ngx_queues_redis_peers_led(l))
-          ? ngx_queues_redis_peers_lookup(l, passes) : NULL;
+    if (fresh || l->node->dns.source == NGX_QUEUES_CONF_DNS_NONE
+        || ngx_queues_redis_peers_led(l))
+    {
+        ngx_queues_redis_link_connect(l);
+        return;
+    }
+
+    l->peers.provisional = 1;
+
+    ctx = ngx_queues_redis_peers_lookup(l,
+                                        ngx_queues_redis_peers_backup_due(l));
 
     if (ctx == NULL || ctx == NGX_NO_RESOLVER) {
         ngx_queues_redis_link_connect(l);
@@ -107,73 +166,191 @@ ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l)
 }
 
 
+ngx_int_t
+ngx_queues_redis_peers_learn(ngx_queues_redis_link_t *l,
+    ngx_resolver_ctx_t *ctx)
+{
+    ngx_uint_t                  by_system, removed;
+    ngx_queues_conf_dns_e       source;
+    ngx_queues_conf_name_t     *dns;
+    ngx_queues_redis_answer_t  *known;
+
+    dns = &l->node->dns;
+    known = ngx_queues_redis_peers_known(l);
+
+    by_system = (ctx->resolver == l->conf->system_resolver);
+    source = by_system ? NGX_QUEUES_CONF_DNS_SYSTEM
+                       : NGX_QUEUES_CONF_DNS_RESOLVER;
+
+    /* public name servers deny every private name, which proves nothing */
+
+    removed = ctx->state == NGX_RESOLVE_NXDOMAIN
+              && (source == known->source || (by_system && dns->answered));
+
+    if (by_system) {
+        dns->answered |= (ctx->state == NGX_OK);
+        dns->failing = (ctx->state != NGX_OK && !removed);
+    }
+
+    if (removed) {
+        known->naddrs = 0;
+        l->node->naddrs = 0;
+        l->peers.replica = 0;
+        return NGX_OK;
+    }
+
+    if (ctx->state != NGX_OK
+        || (dns->source != source && dns->source != NGX_QUEUES_CONF_DNS_EITHER))
+    {
+        return NGX_DECLINED;
+    }
+
+    return ngx_queues_redis_peers_store(l, ctx->addrs, ctx->naddrs, source);
+}
+
+
+/*
+ * The backup's answer serves one attempt.  It must not replace the known
+ * addresses yet: it may be the unreachable public side of a private endpoint.
+ */
+
+static void
+ngx_queues_redis_peers_try_backup(ngx_queues_redis_link_t *l,
+    ngx_resolver_addr_t *addr)
+{
+    ngx_queues_redis_address_t  *current;
+
+    current = &l->peers.current;
+
+    ngx_memcpy(&current->sockaddr, addr->sockaddr, addr->socklen);
+    ngx_inet_set_port(&current->sockaddr.sockaddr, l->node->port);
+
+    current->socklen = addr->socklen;
+    current->len = ngx_sock_ntop(&current->sockaddr.sockaddr, current->socklen,
+                                 current->text, sizeof(current->text), 1);
+
+    l->peers.backup = 1;
+    l->peers.provisional = l->node->dns.failing;
+}
+
+
 static void
 ngx_queues_redis_peers_handler(ngx_resolver_ctx_t *ctx)
 {
-    ngx_queues_redis_link_t  *l;
+    ngx_queues_redis_link_t *l = ctx->data;
 
-    l = ctx->data;
+    if (ngx_queues_redis_peers_learn(l, ctx) == NGX_OK) {
+        l->peers.provisional = 0;
 
-    if (ctx->state) {
+    } else if (ctx->state == NGX_OK && ctx->resolver == l->conf->resolver
+               && l->leader == NULL)
+    {
+        ngx_queues_redis_peers_try_backup(l,
+                                       &ctx->addrs[ngx_random() % ctx->naddrs]);
+    }
+
+    if (ctx->state != NGX_OK) {
         ngx_log_error(NGX_LOG_WARN, &l->log, 0,
-                      "%V could not be resolved (%i: %s); the last known "
-                      "addresses, if any, are used",
-                      &ctx->name, ctx->state,
-                      ngx_resolver_strerror(ctx->state));
-
-    } else if (ngx_queues_redis_peers_copy(l, ctx) != NGX_OK) {
-        ngx_log_error(NGX_LOG_ERR, &l->log, 0,
-                      "out of memory for the addresses of %V", &ctx->name);
+                      "%V could not be resolved (%i: %s)%s", &ctx->name,
+                      ctx->state, ngx_resolver_strerror(ctx->state),
+                      ngx_queues_redis_peers_known(l)->naddrs
+                      ? "; the last known addresses are used" : "");
     }
 
     l->peers.ctx = NULL;
 
     ngx_resolve_name_done(ctx);
 
-    ngx_queues_redis_link_connect(l);
+    /*
+     * A failed attempt can start or cancel lookups of this name, which is not
+     * safe while the resolver calls its handlers.
+     */
+
+    ngx_queues_net_event_init(&l->peers.resolved,
+                              ngx_queues_redis_peers_connect_handler, l,
+                              &l->log);
+
+    ngx_post_event(&l->peers.resolved, &ngx_posted_events);
+}
+
+
+static void
+ngx_queues_redis_peers_connect_handler(ngx_event_t *ev)
+{
+    ngx_queues_redis_link_connect(ev->data);
+}
+
+
+static ngx_uint_t
+ngx_queues_redis_peers_unchanged(ngx_queues_redis_answer_t *known,
+    ngx_resolver_addr_t *addrs, ngx_uint_t naddrs)
+{
+    ngx_uint_t  i, j, found;
+
+    found = 0;
+
+    for (i = 0; i < known->naddrs; i++) {
+        for (j = 0; j < naddrs; j++) {
+            if (ngx_cmp_sockaddr(known->addrs[i].sockaddr,
+                                 known->addrs[i].socklen, addrs[j].sockaddr,
+                                 addrs[j].socklen, 0)
+                == NGX_OK)
+            {
+                found++;
+                break;
+            }
+        }
+    }
+
+    return found == known->naddrs && found == naddrs;
 }
 
 
 static ngx_int_t
-ngx_queues_redis_peers_copy(ngx_queues_redis_link_t *l,
-    ngx_resolver_ctx_t *ctx)
+ngx_queues_redis_peers_store(ngx_queues_redis_link_t *l,
+    ngx_resolver_addr_t *from, ngx_uint_t naddrs, ngx_queues_conf_dns_e source)
 {
-    ngx_uint_t   i;
-    ngx_pool_t  *pool;
-    ngx_addr_t  *addrs;
+    ngx_uint_t                  i;
+    ngx_pool_t                 *pool;
+    ngx_addr_t                 *addrs;
+    ngx_queues_redis_answer_t  *known;
 
-    pool = ngx_create_pool(512, &l->log);
-    if (pool == NULL) {
-        return NGX_ERROR;
+    known = ngx_queues_redis_peers_known(l);
+    known->source = source;
+
+    /* in a rotating order, every turn could get the same address */
+
+    if (ngx_queues_redis_peers_unchanged(known, from, naddrs)) {
+        return NGX_OK;
     }
 
-    addrs = ngx_pcalloc(pool, ctx->naddrs * sizeof(ngx_addr_t));
-    if (addrs == NULL) {
-        goto failed;
+    if (known->pool) {
+        ngx_destroy_pool(known->pool);
     }
 
-    for (i = 0; i < ctx->naddrs; i++) {
-        if (ngx_queues_net_copy_addr(pool, &addrs[i], &ctx->addrs[i],
-                                     l->node->port)
-            != NGX_OK)
+    pool = ngx_create_pool(512, ngx_cycle->log);
+    addrs = pool ? ngx_pcalloc(pool, naddrs * sizeof(ngx_addr_t)) : NULL;
+
+    known->pool = pool;
+    known->addrs = addrs;
+    known->naddrs = 0;
+
+    for (i = 0; i < naddrs; i++) {
+        if (addrs == NULL
+            || ngx_queues_net_copy_addr(pool, &addrs[i], &from[i],
+                                        l->node->port)
+               != NGX_OK)
         {
-            goto failed;
+            ngx_log_error(NGX_LOG_ERR, &l->log, 0,
+                          "out of memory for the addresses of %V",
+                          &l->node->host);
+            return NGX_ERROR;
         }
     }
 
-    ngx_queues_redis_peers_free(l);
-
-    l->peers.pool = pool;
-    l->peers.addrs = addrs;
-    l->peers.naddrs = ctx->naddrs;
+    known->naddrs = naddrs;
 
     return NGX_OK;
-
-failed:
-
-    ngx_destroy_pool(pool);
-
-    return NGX_ERROR;
 }
 
 
@@ -189,106 +366,54 @@ ngx_queues_redis_peers_use(ngx_queues_redis_address_t *address,
 }
 
 
-static ngx_uint_t
-ngx_queues_redis_peers_equal(ngx_queues_redis_address_t *address,
-    struct sockaddr *sockaddr, socklen_t socklen)
-{
-    return ngx_cmp_sockaddr(&address->sockaddr.sockaddr, address->socklen,
-                            sockaddr, socklen, 1)
-           == NGX_OK;
-}
-
-
-static ngx_uint_t
-ngx_queues_redis_peers_among(ngx_queues_redis_address_t *address,
-    ngx_addr_t *addrs, ngx_uint_t naddrs)
-{
-    ngx_uint_t  i;
-
-    for (i = 0; i < naddrs; i++) {
-        if (ngx_queues_redis_peers_equal(address, addrs[i].sockaddr,
-                                         addrs[i].socklen))
-        {
-            return 1;
-        }
-    }
-
-    return 0;
-}
-
-
-/*
- * Selects the address that last worked, or else one that the system gave, if
- * the latest answer has replaced it.  In a failover, that is the old primary,
- * which would confirm sends that are then lost.  So the answer must have had no
- * Redis for a while, unless /etc/hosts still has the old address.
- */
-
-static ngx_int_t
-ngx_queues_redis_peers_fall_back(ngx_queues_redis_link_t *l)
-{
-    ngx_uint_t                 i;
-    ngx_queues_conf_node_t    *node;
-    ngx_queues_redis_peers_t  *peers;
-
-    node = l->node;
-    peers = &l->peers;
-
-    if (peers->proven.socklen) {
-        peers->current = peers->proven;
-
-    } else if (node->naddrs) {
-        i = peers->failures / (peers->naddrs + 1) % node->naddrs;
-
-        ngx_queues_redis_peers_use(&peers->current, &node->addrs[i]);
-
-    } else {
-        return NGX_DECLINED;
-    }
-
-    if (ngx_queues_redis_peers_among(&peers->current, peers->addrs,
-                                     peers->naddrs))
-    {
-        return NGX_DECLINED;
-    }
-
-    if (ngx_current_msec - peers->alive >= NGX_QUEUES_REDIS_FALLBACK_DELAY) {
-        return NGX_OK;
-    }
-
-    return (node->dns_name.len == 0
-            && ngx_queues_redis_peers_among(&peers->current, node->addrs,
-                                            node->naddrs))
-           ? NGX_OK : NGX_DECLINED;
-}
-
-
 ngx_int_t
 ngx_queues_redis_peers_select(ngx_queues_redis_link_t *l)
 {
-    ngx_queues_redis_peers_t  *peers;
+    ngx_queues_redis_peers_t   *peers;
+    ngx_queues_redis_answer_t  *known;
 
     peers = &l->peers;
+    known = ngx_queues_redis_peers_known(l);
 
     /* a name may have the addresses of the primary and of replicas */
 
     if (ngx_queues_redis_peers_led(l)) {
         peers->current = l->leader->peers.current;
-        return NGX_OK;
-    }
+        peers->source = l->leader->peers.source;
 
-    if (peers->naddrs == 0) {
+    } else if (peers->backup) {
+        peers->source = NGX_QUEUES_CONF_DNS_RESOLVER;
+
+    } else if (known->naddrs) {
+        ngx_queues_redis_peers_use(&peers->current,
+                                   &known->addrs[peers->turn % known->naddrs]);
+        peers->source = known->source;
+
+    } else {
         return NGX_DECLINED;
     }
 
-    if (peers->failures % (peers->naddrs + 1) != peers->naddrs
-        || ngx_queues_redis_peers_fall_back(l) != NGX_OK)
-    {
-        ngx_queues_redis_peers_use(&peers->current,
-                                   &peers->addrs[peers->turn % peers->naddrs]);
+    return NGX_OK;
+}
+
+
+void
+ngx_queues_redis_peers_ready(ngx_queues_redis_link_t *l)
+{
+    ngx_resolver_addr_t  addr;
+
+    l->peers.failures = 0;
+
+    if (l->node->dns.source == NGX_QUEUES_CONF_DNS_EITHER) {
+        l->node->dns.source = l->peers.source;
     }
 
-    return NGX_OK;
+    if (l->peers.backup) {
+        addr.sockaddr = &l->peers.current.sockaddr.sockaddr;
+        addr.socklen = l->peers.current.socklen;
+
+        (void) ngx_queues_redis_peers_store(l, &addr, 1, l->peers.source);
+    }
 }
 
 
@@ -300,9 +425,10 @@ ngx_queues_redis_peers_follow(ngx_queues_redis_link_t *l)
     wanted = &l->leader->peers.current;
 
     if (l->state >= NGX_QUEUES_REDIS_LINK_CONNECTING
-        && !ngx_queues_redis_peers_equal(&l->peers.current,
-                                         &wanted->sockaddr.sockaddr,
-                                         wanted->socklen))
+        && ngx_cmp_sockaddr(&l->peers.current.sockaddr.sockaddr,
+                            l->peers.current.socklen,
+                            &wanted->sockaddr.sockaddr, wanted->socklen, 1)
+           != NGX_OK)
     {
         ngx_queues_redis_link_drop(l, "the Redis primary changed");
     }
@@ -312,8 +438,8 @@ ngx_queues_redis_peers_follow(ngx_queues_redis_link_t *l)
 void
 ngx_queues_redis_peers_free(ngx_queues_redis_link_t *l)
 {
-    if (l->peers.pool) {
-        ngx_destroy_pool(l->peers.pool);
-        l->peers.pool = NULL;
+    if (l->peers.known.pool) {
+        ngx_destroy_pool(l->peers.known.pool);
+        l->peers.known.pool = NULL;
     }
 }

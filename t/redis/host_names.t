@@ -1,40 +1,27 @@
 #!/usr/bin/perl
 
-# Workers follow a Redis host name. The test runs in its own namespaces, with
-# its own /etc/resolv.conf and /etc/hosts, and a name server on port 53.
+# Workers follow a Redis host name.
 
 use strict;
 use warnings;
 
-use Socket qw/AF_INET SOCK_DGRAM/;
 use Test::More;
 
 use NgxQueues::Dns;
+use NgxQueues::Dns::System qw/system_dns at/;
 use NgxQueues::Findings qw/findings problems/;
-use NgxQueues::Process qw/free_port spurt temp_dir/;
+use NgxQueues::Process qw/free_port/;
 use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
 use NgxQueues::RedisConfig qw/connects list_status rejected/;
+use NgxQueues::RedisSentinel;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Shards qw/polled subscribed/;
 use NgxQueues::Wait;
 
-if (!$ENV{HOST_NAMES_IN_NAMESPACE}++) {
-    my @unshare = (qw/unshare --mount --net/, $< ? qw/--map-current-user --keep-caps/ : ());
-
-    plan skip_all => 'needs root or user namespaces' if system "@unshare true 2>/dev/null";
-    exec @unshare, $^X, (map { "-I$_" } @INC), $0 or die "unshare: $!\n";
-}
-
-my ($SIOCSIFFLAGS, $IFF_UP) = (0x8914, 1);
-my $dir = temp_dir();
-
-socket my $control, AF_INET, SOCK_DGRAM, 0 or die "socket: $!\n";
-ioctl $control, $SIOCSIFFLAGS, my $request = pack('a16 s x22', 'lo', $IFF_UP) or die "lo: $!\n";
-
-spurt("$dir/hosts", "127.0.0.1 localhost\n127.0.0.2 other pinned.test # primary.prod.test\n");
-spurt("$dir/resolv.conf", <<'END');
+my $system = system_dns(hosts => "127.0.0.2 other pinned.test # primary.prod.test\n",
+                        'resolv.conf' => <<'END');
 # nameserver 127.0.0.9
 search unused.test
 search staging.test prod.test. ; the last line counts
@@ -43,11 +30,6 @@ nameserver 127.0.0.1
 options ndots:2 timeout:1 attempts:1
 END
 
-system(qw/mount --bind/, "$dir/$_", "/etc/$_") == 0 or die "mount\n" for qw/hosts resolv.conf/;
-
-sub at { return { A => [ map { "127.0.0.$_" } @_ ], ttl => 3600 } }
-
-my $system = NgxQueues::Dns->on_port(53);
 my $public = NgxQueues::Dns->new;
 my $resolver = 'resolver ' . $public->address . ';';
 my $port = free_port();
@@ -80,7 +62,7 @@ subtest 'a failover without "resolver"' => sub {
     is(problems($server), '', 'no finding');
 
     demote(2);
-    $system->set('primary.prod.test' => { CNAME => 'node3.test' });
+    $system->set('primary.prod.test' => { CNAME => 'node3.test', bare => 1 });
     disconnect(2);
     uses(3, 'the workers follow the name that the system found, despite its TTL');
     is(scalar $system->queries('primary'), 0, 'the short name is never looked up');
@@ -93,7 +75,7 @@ subtest 'a failover without "resolver"' => sub {
     is(polled($queue, $poll), '200 hello', 'a message is delivered');
 
     $server->kill_worker;
-    uses(3, 'a new worker, which starts with the old address, follows too');
+    uses(3, 'a replacement worker follows too');
     promote(2);
 };
 
@@ -147,7 +129,7 @@ subtest 'the name moves while the old server runs' => sub {
 
 subtest 'an answer without Redis' => sub {
     $system->set('primary.prod.test' => at(2));
-    $public->set('primary.prod.test' => at(9), 'pinned.test' => at(9));
+    $public->set('primary.prod.test' => at(9));
 
     connects($server, "queues_redis primary.prod.test:$port; $resolver", 'a private endpoint');
     disconnect(2);
@@ -165,17 +147,27 @@ subtest 'an answer without Redis' => sub {
     uses(2, '"resolver" is followed if only it has the primary');
     promote(3);
 
-    connects($server, "queues_redis pinned.test:$port; $resolver", 'a name in /etc/hosts');
+    $system->set('primary.prod.test' => at(9));
     disconnect(2);
-    uses(2, 'the workers go back to the address that worked');
-    like($server->error_log, qr/cannot connect.* Redis pinned.test:$port at 127.0.0.9:$port$/m,
-         'the log has the address that failed');
+    ok(wait_for(sub { finding('unavailable') =~ /Connection refused\) at 127.0.0.9:/ }),
+       'the finding has the address that failed');
 
-    $redis{2}->shutdown;
     $server->reload(drained => 20);
-    ok(wait_for(sub { finding('unavailable') =~ /Connection refused\) at 127.0.0.9:/ }), 'so has the finding');
-    $redis{2}->start;
-    uses(2, 'workers that never connected go back to the address of the system');
+    ok(wait_for(sub { $server->error_log =~ /cannot connect.* Redis primary.prod.test:$port at 127.0.0.9:$port$/m }),
+       'so has the log');
+};
+
+subtest 'the connection for replicated sends' => sub {
+    $system->set('primary.prod.test' => at(2));
+    connects($server, "queues_redis primary.prod.test:$port; queues_redis_replicas 1 1s;", 'opens');
+
+    $system->set('primary.prod.test' => { rcode => 'SERVFAIL' });
+    wait_for { connections(2) == 6 };
+    disconnect(2);
+    ok(wait_for(sub { connections(2) == 6 }), 'uses the last address while DNS fails');
+
+    $system->unset('primary.prod.test');
+    ok(wait_for(sub { connections(2) == 0 }), 'and closes with the others if the name is gone');
 };
 
 subtest 'names that cannot be followed' => sub {
@@ -210,6 +202,14 @@ subtest 'announced names need no "resolver"' => sub {
     connects($server, 'queues_redis_mode cluster; queues_redis 127.0.0.1:' . $primary->port . ';',
              'a cluster');
     ok(scalar $system->queries($primary->{host}), 'whose name the worker looked up');
+};
+
+subtest 'Sentinel with names' => sub {
+    my $sentinels = NgxQueues::RedisSentinel->new(replicas => 0, hostnames => 'host%d.sentinel.test');
+
+    connects($server, $sentinels->directives, 'connects');
+    $server->kill_worker($_) for $server->worker_pids;
+    ok(wait_for(sub { list_status($server) == 200 }), 'so do replacement workers');
 };
 
 $server->finish(allow => [qr/data loss/]);

@@ -3,7 +3,7 @@
  * In standalone mode, a failover moves the host name.  These checks report a
  * name that workers cannot follow, and one that has moved while the old server
  * still runs.  The worker does not reconnect, because some services rotate
- * their answers.
+ * their answers, unless it connected after a failed lookup.
  */
 
 #include "ngx_queues_redis_inspect.h"
@@ -34,13 +34,15 @@ ngx_queues_redis_address_check(ngx_queues_redis_link_t *l, ngx_uint_t now)
     }
 
     if (!now && lookup->answered && lookup->failures == 0
+        && !l->peers.provisional
         && ngx_current_msec - lookup->answered
            < NGX_QUEUES_REDIS_LOOKUP_INTERVAL)
     {
         return;
     }
 
-    ctx = ngx_queues_redis_peers_lookup(l, lookup->failures);
+    ctx = ngx_queues_redis_peers_lookup(l, l->node->dns.failing
+                                           && lookup->failures % 2);
     if (ctx == NULL) {
         return;
     }
@@ -64,30 +66,52 @@ ngx_queues_redis_address_check(ngx_queues_redis_link_t *l, ngx_uint_t now)
 }
 
 
+static ngx_uint_t
+ngx_queues_redis_address_listed(ngx_queues_redis_address_t *address,
+    ngx_resolver_ctx_t *ctx)
+{
+    ngx_uint_t  i;
+
+    for (i = 0; ctx->state == NGX_OK && i < ctx->naddrs; i++) {
+        if (ngx_cmp_sockaddr(ctx->addrs[i].sockaddr, ctx->addrs[i].socklen,
+                             &address->sockaddr.sockaddr, address->socklen, 0)
+            == NGX_OK)
+        {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
+static void
+ngx_queues_redis_address_disconnect(ngx_queues_redis_link_t *l)
+{
+    if (l && l->state >= NGX_QUEUES_REDIS_LINK_CONNECTING) {
+        ngx_queues_redis_link_drop(l, "the Redis host name no longer has this "
+                                      "address");
+    }
+}
+
+
 static void
 ngx_queues_redis_address_compare(ngx_queues_redis_link_t *l,
     ngx_resolver_ctx_t *ctx)
 {
-    ngx_uint_t                   i;
     ngx_queues_redis_lookup_t   *lookup;
     ngx_queues_redis_address_t  *connected;
 
     lookup = &l->shard->inspect->lookup;
     connected = &l->peers.current;
 
-    /* an answer from the cache has been counted */
+    /* the answers of one second count once */
 
     lookup->misses += (ctx->valid != lookup->valid);
     lookup->valid = ctx->valid;
 
-    for (i = 0; i < ctx->naddrs; i++) {
-        if (ngx_cmp_sockaddr(ctx->addrs[i].sockaddr, ctx->addrs[i].socklen,
-                             &connected->sockaddr.sockaddr, connected->socklen,
-                             0)
-            == NGX_OK)
-        {
-            lookup->misses = 0;
-        }
+    if (ngx_queues_redis_address_listed(connected, ctx)) {
+        lookup->misses = 0;
     }
 
     ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_MOVED_ADDRESS,
@@ -107,6 +131,18 @@ ngx_queues_redis_address_done(ngx_resolver_ctx_t *ctx)
     ngx_queues_redis_lookup_t  *lookup;
 
     lookup = &l->shard->inspect->lookup;
+
+    if (ngx_queues_redis_peers_learn(l, ctx) == NGX_OK
+        && l->peers.provisional)
+    {
+        l->peers.provisional = 0;
+
+        if (!ngx_queues_redis_address_listed(&l->peers.current, ctx)) {
+            ngx_queues_redis_address_disconnect(l);
+            ngx_queues_redis_address_disconnect(l->shard->sends.link);
+            ngx_queues_redis_address_disconnect(l->shard->hints);
+        }
+    }
 
     if (ctx->state) {
         lookup->failures++;
