@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Dns;
+use NgxQueues::Dns::System qw/system_dns/;
 use NgxQueues::Process 'free_port';
 use NgxQueues::RedisCluster;
 use NgxQueues::RedisConfig qw/connects fails/;
@@ -17,7 +18,7 @@ use NgxQueues::Shards qw/documented_acl queue_on send_status bodies polled
 use NgxQueues::Tls;
 use NgxQueues::Wait;
 
-local $ENV{RES_OPTIONS} = 'attempts:0';    # the system sends no DNS queries
+my $system = system_dns();    # knows no name
 
 my $dns = NgxQueues::Dns->new('*' => { A => ['127.0.0.1'] });
 my $cluster = NgxQueues::RedisCluster->new(shards => 1, replicas => 2,

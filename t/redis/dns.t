@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Dns;
+use NgxQueues::Dns::System qw/system_dns/;
 use NgxQueues::Queue;
 use NgxQueues::RedisConfig qw/fails rejected list_status has_ipv6/;
 use NgxQueues::RedisServer;
@@ -15,7 +16,7 @@ use NgxQueues::Server;
 use NgxQueues::Tls;
 use NgxQueues::Wait;
 
-local $ENV{RES_OPTIONS} = 'attempts:0';    # the system sends no DNS queries
+my $system = system_dns();    # knows no name
 
 my $ca = NgxQueues::Tls->new;
 my $dns = NgxQueues::Dns->new('failing.test' => { rcode => 'SERVFAIL' },

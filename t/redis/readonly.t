@@ -20,7 +20,9 @@ use NgxQueues::Server;
 use NgxQueues::Traffic;
 use NgxQueues::Wait;
 
-my $dns = NgxQueues::Dns->new(localhost => { A => ['127.0.0.1'], ttl => 0 });
+local $ENV{RES_OPTIONS} = 'attempts:0';    # the system sends no DNS queries
+
+my $dns = NgxQueues::Dns->new('redis.test' => { A => ['127.0.0.1'], ttl => 0 });
 my @trust = qw/--protected-mode no/;       # 127.0.0.2 is no loopback to Redis
 my $one = NgxQueues::RedisServer->new(port => 1, config => \@trust);
 my $other = NgxQueues::RedisServer->new(port => $one->port,
@@ -35,7 +37,7 @@ sub node {
     my ($http, %options) = @_;
     my $s = $options{node_of};
 
-    $http .= ' queues_redis localhost:' . $one->port . '; resolver '
+    $http .= ' queues_redis redis.test:' . $one->port . '; resolver '
              . $dns->address . ' ipv6=off;' if $http !~ /queues_redis /;
 
     my $node = NgxQueues::Server->new(redis => $one, queues => 0, %options,
@@ -79,7 +81,7 @@ sub busy {
         ? $1 - 1 : 0;
 }
 
-sub leads_to { $dns->set(localhost => { A => [$address{$_[0]}], ttl => 0 }) }
+sub leads_to { $dns->set('redis.test' => { A => [$address{$_[0]}], ttl => 0 }) }
 
 # The requests that are started are all on their way when the primary becomes a
 # replica, and are refused; the name leads there still, until found() is called
