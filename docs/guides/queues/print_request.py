@@ -7,7 +7,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 class Printer(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
-        print(f"{self.headers}{body.decode()}")
+        sys.stdout.write(f"{self.headers}{body.decode()}\n")
         self.send_response(204)
         self.end_headers()
 
