@@ -34,7 +34,8 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     redis/fencing* redis/cluster_fencing redis/replicas_all \
     cli/triage cli/retries gates/failover gates/nodes gates/redis \
     pubsub/push_rejected push/breaker enqueue/declared_failures \
-    redis/loss_history redis/background_errors config/slow_reload)
+    redis/loss_history redis/background_errors config/slow_reload \
+    redis/wrong_server)
 
 # "make test": the main path of every feature, and the files that check more
 # without sanitizers (secret_memory, body_limits and queen/metrics).

@@ -10,6 +10,7 @@ use File::Copy 'copy';
 use Test::More;
 
 use NgxQueues::Dns;
+use NgxQueues::Dns::System qw/system_dns/;
 use NgxQueues::Loss qw/counted cut_off pause send_singly/;
 use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
@@ -18,6 +19,8 @@ use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Shards qw/documented_acl queue_on send_status/;
 use NgxQueues::Wait;
+
+my $system = system_dns();    # knows no name
 
 my ($server, $loss);
 
@@ -138,8 +141,6 @@ subtest 'backups' => sub {
 };
 
 subtest 'two workers confirm sends on different primaries' => sub {
-    local $ENV{RES_OPTIONS} = 'attempts:0';    # the system sends no DNS queries
-
     my $dns = NgxQueues::Dns->new('redis.test' => { A => ['127.0.0.1'] });
     my $old = NgxQueues::RedisServer->new(port => 1);
     my $new = NgxQueues::RedisServer->new(port => $old->port,

@@ -12,6 +12,7 @@ use Test::More;
 use Time::HiRes 'time';
 
 use NgxQueues::Dns;
+use NgxQueues::Dns::System qw/system_dns/;
 use NgxQueues::Idle;
 use NgxQueues::Metrics;
 use NgxQueues::Queue;
@@ -20,7 +21,7 @@ use NgxQueues::Server;
 use NgxQueues::Traffic;
 use NgxQueues::Wait;
 
-local $ENV{RES_OPTIONS} = 'attempts:0';    # the system sends no DNS queries
+my $system = system_dns();    # knows no name
 
 my $dns = NgxQueues::Dns->new('redis.test' => { A => ['127.0.0.1'], ttl => 0 });
 my @trust = qw/--protected-mode no/;       # 127.0.0.2 is no loopback to Redis
