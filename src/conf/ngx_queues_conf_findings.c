@@ -205,9 +205,8 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         ngx_string("fixed_address"), NGX_QUEUES_LEVEL_WARN,
         "if Redis moves to another address, requests get 503 until nginx is "
         "reloaded",
-        "use a name that the name servers in /etc/resolv.conf or "
-        "\"resolver\" know; if the address never changes, add "
-        "\"queues_redis_accept fixed_address;\"" },
+        "use a name that is in DNS and not in /etc/hosts; if the address never "
+        "changes, add \"queues_redis_accept fixed_address;\"" },
 
     [NGX_QUEUES_CHECK_MOVED_ADDRESS] = {
         ngx_string("moved_address"), NGX_QUEUES_LEVEL_WARN,
