@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 
+use List::Util 'sum';
 use Test::More;
 
 use NgxQueues::Cli;
@@ -18,6 +19,8 @@ my $files = 'worker_rlimit_nofile 256;';
 my @cases = (
     { name => "Debian's worker_connections", node => { connections => 768 },
       clients => 800, kept => [ 520, 576 ], raise => 'worker_connections' },
+    { name => 'one group floods', node => { connections => 256 }, group => 'big',
+      clients => 220, kept => [ 140, 181 ], raise => 'worker_connections' },
     { name => 'without Redis', node => { connections => 256 }, offline => 1,
       clients => 300, kept => [ 150, 192 ], raise => 'worker_connections' },
     { name => 'open files', node => { main => $files },
@@ -28,6 +31,8 @@ my @cases = (
       clients => 300, kept => [ 80, 96 ], raise => 'worker_connections', outcome => '502 unreachable' },
 );
 
+sub uri { my ($case, $client) = @_; return "/$client?group=" . ($case->{group} // $client) }
+
 # Sends ten requests at a time, which fits into the reserve.
 
 sub flood {
@@ -36,13 +41,14 @@ sub flood {
     my @pending;
 
     while (@pending < $case->{clients}) {
-        push @pending, $site->start('/' . @pending, method => 'POST', body => $case->{body} // 'x') for 1 .. 10;
+        push @pending, $site->start(uri($case, scalar @pending), method => 'POST', body => $case->{body} // 'x')
+            for 1 .. 10;
 
         wait_for {
             my @counts = $case->{offline} ? map { $site->metric("${_}_requests") } qw/running waiting/
                                           : split ' ', $site->counts;
 
-            $counts[0] + $counts[1] == grep { !$_->answered } @pending;
+            sum(@counts) == grep { !$_->answered } @pending;
         } or die "the gate has not taken the requests\n";
     }
 
@@ -72,6 +78,9 @@ sub check {
         is($cli->run('gates', $_, 'app')->{status}, 0, "queuectl gates $_ works") for qw/pause resume/;
     }
 
+    my @others = $case->{group} ? map { $site->start("/small?group=$_") } 1 .. 5 : ();
+
+    wait_for { sum(split ' ', $site->counts) == grep { !$_->answered } @pending, @others } if @others;
     $site->app->up;
 
     my $served = 0;
@@ -82,15 +91,17 @@ sub check {
             $served++;
         }
 
-        !grep { !$_->answered } @pending;
+        !grep { !$_->answered } @pending, @others;
     } 60;
+
+    is(statuses(@others), '200 200 200 200 200', 'other groups still get places') if @others;
 
     my @rejected = grep { $pending[$_]->result->{status} != 200 } 0 .. $#pending;
 
     cmp_ok($served, '>=', $case->{kept}[0], 'the requests that fit are served later');
     cmp_ok($served, '<=', $case->{kept}[1], 'the reserve was kept');
-    is($served + @rejected, $case->{clients}, 'no rejected request has run');
-    is_deeply([ grep { $site->logged("/$_") !~ /^$outcome / } @rejected ], [], "the others get $outcome");
+    is($served + @rejected, $case->{clients} + @others, 'no rejected request has run');
+    is_deeply([ grep { $site->logged(uri($case, $_)) !~ /^$outcome / } @rejected ], [], "the others get $outcome");
 
     my $advice = qr/gate "o\/p\/app" rejected the request: .* raise "$case->{raise}"/;
 

@@ -78,6 +78,7 @@ map $http_authorization $ungrouped { "~^Bearer" ungrouped; }
 map $http_authorization $unmatched { "~^Basic (.+)$" $1; default none; }
 map $http_authorization $fresh { volatile; "~^(...)" $1; }
 map $uri $by_uri { "~(\w+)$" $1; }
+queues_gate o/p/fallback;
 log_format mirrored '$request_uri $mirrored';
 END
 location /slow_mirror {
@@ -97,6 +98,14 @@ location /first {
     proxy_pass http://$to;
 }
 location @second { proxy_pass http://$to/second; }
+location /socket {
+    queues_wait o/p/app timeout=1s;
+    set $pool primary;
+    error_page 502 503 = @fallback;
+    proxy_pass http://unix:%%DIR%%/missing.sock;
+}
+location @fallback { queues_wait o/p/fallback; set $pool fallback; proxy_pass http://APP/$pool; }
+location /redirected { proxy_pass http://APP/$pool; }
 END
 my $app = $site->app;
 
@@ -200,6 +209,16 @@ subtest 'a mirror that is still running keeps its variables' => sub {
     is($site->logged('/slow_mirror'), 'yes', 'the access log has what the mirror has set');
 };
 
-$site->finish(allow => [qr/connect\(\) failed/]);
+# A Unix socket fails, and error_page runs, before the upstream's start returns.
+
+subtest 'a fallback keeps its variables' => sub {
+    my $pending = $site->start('/socket');
+
+    is($app->serve(headers => "X-Accel-Redirect: /redirected\r\n")->{uri}, '/fallback', 'in its request');
+    is($app->serve->{uri}, '/fallback', 'and after it');
+    is(statuses($pending), 200, 'the client has its response');
+};
+
+$site->finish(allow => [qr/connect\(\) .*failed/]);
 
 done_testing;

@@ -34,14 +34,19 @@ typedef struct {
 } ngx_queues_gate_snapshot_t;
 
 
+/* those of one location */
+typedef struct {
+    ngx_queues_gate_snapshot_t    before_handler;
+    ngx_queues_gate_snapshot_t    after_handler;
+    ngx_queues_gate_snapshot_t    before_rewind;
+} ngx_queues_gate_snapshots_t;
+
+
 /* what _upstream.c keeps in order to delay and repeat a content handler */
 typedef struct {
     ngx_http_handler_pt           handler;
     ngx_http_client_body_handler_pt  post_handler;
-
-    ngx_queues_gate_snapshot_t    before_handler;
-    ngx_queues_gate_snapshot_t    after_handler;
-    ngx_queues_gate_snapshot_t    before_rewind;
+    ngx_queues_gate_snapshots_t  *snapshots;
 
     ngx_http_upstream_t          *started;      /* NULL once it is finalized */
     void                        (*finalize)(ngx_http_request_t *r,
@@ -101,18 +106,19 @@ ngx_int_t ngx_queues_api_gates_add_variables(ngx_conf_t *cf);
 
 /* _snapshot.c */
 
-ngx_int_t ngx_queues_gate_snapshots_create(ngx_queues_gate_request_t *gated);
+ngx_queues_gate_snapshots_t *ngx_queues_gate_snapshots_create(
+    ngx_http_request_t *r);
 
 void ngx_queues_gate_save(ngx_http_request_t *r,
     ngx_queues_gate_snapshot_t *snapshot);
 
 /* Returns the captures and the assignable variables to the snapshot. */
-void ngx_queues_gate_rewind(ngx_queues_gate_request_t *gated,
-    ngx_queues_gate_snapshot_t *snapshot);
+void ngx_queues_gate_rewind(ngx_http_request_t *r,
+    ngx_queues_gate_snapshots_t *all, ngx_queues_gate_snapshot_t *snapshot);
 
 /* Undoes that for the variables that have not changed since. */
-void ngx_queues_gate_undo_rewind(ngx_queues_gate_request_t *gated,
-    ngx_queues_gate_snapshot_t *snapshot);
+void ngx_queues_gate_undo_rewind(ngx_http_request_t *r,
+    ngx_queues_gate_snapshots_t *all, ngx_queues_gate_snapshot_t *snapshot);
 
 
 /*

@@ -67,7 +67,7 @@ ngx_queues_gate_request_create(ngx_http_request_t *r)
     gated->ticket.event.data = gated;
     gated->ticket.event.log = r->connection->log;
 
-    return ngx_queues_gate_snapshots_create(gated) == NGX_OK ? gated : NULL;
+    return gated;
 }
 
 
@@ -142,6 +142,7 @@ ngx_queues_gate_enter(ngx_queues_gate_request_t *gated)
 {
     ngx_http_request_t *r = gated->request;
     ngx_queues_wait_conf_t *conf = gated->conf;
+    ngx_queues_gate_snapshots_t *snapshots = gated->upstream.snapshots;
 
     ngx_str_t  group = ngx_null_string;
 
@@ -162,7 +163,7 @@ ngx_queues_gate_enter(ngx_queues_gate_request_t *gated)
             return;
         }
 
-        ngx_queues_gate_rewind(gated, &gated->upstream.after_handler);
+        ngx_queues_gate_rewind(r, snapshots, &snapshots->after_handler);
     }
 
     gated->deadline = ngx_current_msec + conf->timeout;

@@ -7,17 +7,12 @@
 #include "ngx_queues_api_gates.h"
 
 
-#define ngx_queues_gate_usable(limit)  ((limit) - (limit) / 4)
-
-
-static rlim_t
-ngx_queues_gate_usable_files(void)
-{
-    struct rlimit  files;
-
-    return getrlimit(RLIMIT_NOFILE, &files) == 0
-           ? ngx_queues_gate_usable(files.rlim_cur) : RLIM_INFINITY;
-}
+/*
+ * The usable sixteenths.  The last one is for groups without a waiter, or one
+ * client could lock out all others.
+ */
+#define NGX_QUEUES_GATE_SHARE          12
+#define NGX_QUEUES_GATE_FURTHER_SHARE  11
 
 
 /* The kernel assigns the lowest free number, so all below it were in use. */
@@ -51,21 +46,33 @@ ngx_queues_gate_used_files(ngx_http_request_t *r)
 }
 
 
+/* Returns the directive whose share is exceeded, or NULL. */
+
+static const char *
+ngx_queues_gate_shortage(ngx_uint_t connections, rlim_t files, ngx_uint_t share)
+{
+    struct rlimit  limit;
+
+    if (connections > ngx_cycle->connection_n * share / 16) {
+        return "worker_connections";
+    }
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0
+        && files > limit.rlim_cur / 16 * share)
+    {
+        return "worker_rlimit_nofile";
+    }
+
+    return NULL;
+}
+
+
 static ngx_uint_t
-ngx_queues_gate_affords(ngx_queues_gate_request_t *gated,
-    ngx_uint_t connections, rlim_t files)
+ngx_queues_gate_affords(ngx_queues_gate_request_t *gated, const char *shortage)
 {
     ngx_http_request_t *r = gated->request;
 
-    const char  *directive;
-
-    if (connections > ngx_queues_gate_usable(ngx_cycle->connection_n)) {
-        directive = "worker_connections";
-
-    } else if (files > ngx_queues_gate_usable_files()) {
-        directive = "worker_rlimit_nofile";
-
-    } else {
+    if (shortage == NULL) {
         return 1;
     }
 
@@ -73,7 +80,7 @@ ngx_queues_gate_affords(ngx_queues_gate_request_t *gated,
                   "gate \"%V\" rejected the request: the worker keeps a "
                   "quarter of its connections and open files for other "
                   "requests; to let more wait, raise \"%s\"",
-                  &gated->ticket.gate->path, directive);
+                  &gated->ticket.gate->path, shortage);
 
     /* nginx does not close idle connections for lack of files */
 
@@ -86,13 +93,25 @@ ngx_queues_gate_affords(ngx_queues_gate_request_t *gated,
 ngx_uint_t
 ngx_queues_gate_affords_wait(ngx_queues_gate_request_t *gated)
 {
-    ngx_uint_t  busy;
+    rlim_t       files;
+    ngx_uint_t   busy;
+    const char  *shortage;
 
+    files = ngx_queues_gate_used_files(gated->request);
     busy = ngx_cycle->connection_n - ngx_cycle->free_connection_n
            - ngx_cycle->reusable_connections_n;
 
-    return ngx_queues_gate_affords(gated, busy,
-                                   ngx_queues_gate_used_files(gated->request));
+    shortage = ngx_queues_gate_shortage(busy, files,
+                                        NGX_QUEUES_GATE_FURTHER_SHARE);
+
+    if (shortage
+        && !(gated->conf->group
+             && ngx_queues_ticket_follows_group(&gated->ticket)))
+    {
+        shortage = ngx_queues_gate_shortage(busy, files, NGX_QUEUES_GATE_SHARE);
+    }
+
+    return ngx_queues_gate_affords(gated, shortage);
 }
 
 
@@ -115,5 +134,7 @@ ngx_queues_gate_affords_reconnect(ngx_queues_gate_request_t *gated)
         connections += 2 * (ngx_uint_t) gate->row->running;
     }
 
-    return ngx_queues_gate_affords(gated, connections, connections);
+    return ngx_queues_gate_affords(gated,
+                              ngx_queues_gate_shortage(connections, connections,
+                                                       NGX_QUEUES_GATE_SHARE));
 }

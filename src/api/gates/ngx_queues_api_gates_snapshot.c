@@ -25,20 +25,22 @@ ngx_queues_gate_snapshot_create(ngx_http_request_t *r,
 }
 
 
-ngx_int_t
-ngx_queues_gate_snapshots_create(ngx_queues_gate_request_t *gated)
+ngx_queues_gate_snapshots_t *
+ngx_queues_gate_snapshots_create(ngx_http_request_t *r)
 {
-    ngx_http_request_t *r = gated->request;
-    ngx_queues_gate_upstream_t *upstream = &gated->upstream;
+    ngx_queues_gate_snapshots_t  *all;
 
-    if (ngx_queues_gate_snapshot_create(r, &upstream->before_handler) != NGX_OK
-        || ngx_queues_gate_snapshot_create(r, &upstream->after_handler)
-           != NGX_OK)
+    all = ngx_palloc(r->pool, sizeof(ngx_queues_gate_snapshots_t));
+
+    if (all == NULL
+        || ngx_queues_gate_snapshot_create(r, &all->before_handler) != NGX_OK
+        || ngx_queues_gate_snapshot_create(r, &all->after_handler) != NGX_OK
+        || ngx_queues_gate_snapshot_create(r, &all->before_rewind) != NGX_OK)
     {
-        return NGX_ERROR;
+        return NULL;
     }
 
-    return ngx_queues_gate_snapshot_create(r, &upstream->before_rewind);
+    return all;
 }
 
 
@@ -103,10 +105,9 @@ ngx_queues_gate_is_assignable(ngx_http_core_main_conf_t *cmcf, ngx_uint_t index)
 
 
 void
-ngx_queues_gate_rewind(ngx_queues_gate_request_t *gated,
-    ngx_queues_gate_snapshot_t *snapshot)
+ngx_queues_gate_rewind(ngx_http_request_t *r,
+    ngx_queues_gate_snapshots_t *all, ngx_queues_gate_snapshot_t *snapshot)
 {
-    ngx_http_request_t *r = gated->request;
     ngx_http_variable_value_t *saved = snapshot->variables;
 
     ngx_uint_t                  i;
@@ -114,7 +115,7 @@ ngx_queues_gate_rewind(ngx_queues_gate_request_t *gated,
 
     cmcf = ngx_http_get_module_main_conf(r, ngx_http_core_module);
 
-    ngx_queues_gate_save(r, &gated->upstream.before_rewind);
+    ngx_queues_gate_save(r, &all->before_rewind);
 
     for (i = 0; i < cmcf->variables.nelts; i++) {
         if (!ngx_queues_gate_same_value(&r->variables[i], &saved[i])
@@ -141,10 +142,9 @@ ngx_queues_gate_rewind(ngx_queues_gate_request_t *gated,
 /* A mirror that is still running needs its values, and so does the log. */
 
 void
-ngx_queues_gate_undo_rewind(ngx_queues_gate_request_t *gated,
-    ngx_queues_gate_snapshot_t *snapshot)
+ngx_queues_gate_undo_rewind(ngx_http_request_t *r,
+    ngx_queues_gate_snapshots_t *all, ngx_queues_gate_snapshot_t *snapshot)
 {
-    ngx_http_request_t *r = gated->request;
     ngx_http_variable_value_t *saved = snapshot->variables;
 
     ngx_uint_t                  i;
@@ -154,7 +154,7 @@ ngx_queues_gate_undo_rewind(ngx_queues_gate_request_t *gated,
 
     for (i = 0; i < cmcf->variables.nelts; i++) {
         if (ngx_queues_gate_same_value(&r->variables[i], &saved[i])) {
-            r->variables[i] = gated->upstream.before_rewind.variables[i];
+            r->variables[i] = all->before_rewind.variables[i];
         }
     }
 }

@@ -66,7 +66,7 @@ ngx_queues_gate_has_prepared(ngx_queues_gate_request_t *gated,
         return 0;
     }
 
-    ngx_queues_gate_save(r, &gated->upstream.after_handler);
+    ngx_queues_gate_save(r, &gated->upstream.snapshots->after_handler);
 
     return 1;
 }
@@ -96,6 +96,7 @@ ngx_queues_gate_prepare(ngx_queues_gate_request_t *gated, ngx_uint_t repeated)
     ngx_http_request_t *r = gated->request;
     ngx_http_upstream_t *previous = r->upstream;
     ngx_http_event_handler_pt reader = r->read_event_handler;
+    ngx_queues_gate_snapshots_t *snapshots = gated->upstream.snapshots;
     ngx_uint_t unbuffered = r->request_body_no_buffering;
 
     ngx_int_t  rc;
@@ -110,7 +111,7 @@ ngx_queues_gate_prepare(ngx_queues_gate_request_t *gated, ngx_uint_t repeated)
     }
 
     if (repeated) {
-        ngx_queues_gate_undo_rewind(gated, &gated->upstream.before_handler);
+        ngx_queues_gate_undo_rewind(r, snapshots, &snapshots->before_handler);
 
         /* the handler has cleared this, although the body is incomplete */
 
@@ -150,7 +151,12 @@ ngx_queues_gate_content_handler(ngx_http_request_t *r)
     gated->upstream.nstates = r->upstream_states ? r->upstream_states->nelts
                                                  : 0;
 
-    ngx_queues_gate_save(r, &gated->upstream.before_handler);
+    gated->upstream.snapshots = ngx_queues_gate_snapshots_create(r);
+    if (gated->upstream.snapshots == NULL) {
+        return NGX_HTTP_INTERNAL_SERVER_ERROR;
+    }
+
+    ngx_queues_gate_save(r, &gated->upstream.snapshots->before_handler);
 
     return ngx_queues_gate_prepare(gated, 0);
 }
@@ -172,10 +178,11 @@ void
 ngx_queues_gate_prepare_again(ngx_queues_gate_request_t *gated)
 {
     ngx_http_request_t *r = gated->request;
+    ngx_queues_gate_snapshots_t *snapshots = gated->upstream.snapshots;
 
     r->header_only = gated->upstream.header_only;
 
-    ngx_queues_gate_rewind(gated, &gated->upstream.before_handler);
+    ngx_queues_gate_rewind(r, snapshots, &snapshots->before_handler);
     ngx_http_finalize_request(r, ngx_queues_gate_prepare(gated, 1));
 }
 
@@ -317,6 +324,7 @@ ngx_queues_gate_connect(ngx_queues_gate_request_t *gated)
 {
     ngx_http_request_t *r = gated->request;
     ngx_http_upstream_t *u = r->upstream;
+    ngx_queues_gate_snapshots_t *snapshots = gated->upstream.snapshots;
 
     /* $upstream_addr and its like show only the last round of tries */
 
@@ -333,13 +341,13 @@ ngx_queues_gate_connect(ngx_queues_gate_request_t *gated)
 
     ngx_queues_gate_unwatch_client(r);
 
-    /* the upstream can end the request before it returns */
+    /* the upstream can end or redirect the request before it returns */
 
     r->main->count++;
 
-    ngx_queues_gate_rewind(gated, &gated->upstream.after_handler);
+    ngx_queues_gate_rewind(r, snapshots, &snapshots->after_handler);
     ngx_http_upstream_init(r);
-    ngx_queues_gate_undo_rewind(gated, &gated->upstream.after_handler);
+    ngx_queues_gate_undo_rewind(r, snapshots, &snapshots->after_handler);
 
     ngx_http_finalize_request(r, NGX_DONE);
 }

@@ -168,6 +168,9 @@ void ngx_queues_ticket_leave(ngx_queues_ticket_t *ticket);
 /* Returns the slot, and waits again in the ticket's original place. */
 void ngx_queues_ticket_requeue(ngx_queues_ticket_t *ticket);
 
+/* Whether one of the waiters just before this one has the same group. */
+ngx_uint_t ngx_queues_ticket_follows_group(ngx_queues_ticket_t *ticket);
+
 /* No slot was free for a new ticket, and it may wait. */
 void ngx_queues_ticket_place(ngx_queues_ticket_t *ticket);
 

@@ -11,6 +11,10 @@
 #include <ngx_sha1.h>
 
 
+/* a group that floods a gate is among this many of its newest waiters */
+#define NGX_QUEUES_GATE_RECENT  256
+
+
 /* unique across gates, because a grant's message names no gate */
 static ngx_rbtree_key_t  ngx_queues_ticket_last_id;
 
@@ -175,6 +179,30 @@ ngx_queues_ticket_requeue(ngx_queues_ticket_t *ticket)
     ngx_queues_ticket_set_state(ticket, NGX_QUEUES_TICKET_WAITING);
     ngx_queues_ticket_add_unsent(ticket);
     ngx_queues_gate_changed(ticket->gate);
+}
+
+
+ngx_uint_t
+ngx_queues_ticket_follows_group(ngx_queues_ticket_t *ticket)
+{
+    ngx_uint_t            n;
+    ngx_queue_t          *q;
+    ngx_queues_ticket_t  *other;
+
+    for (n = 0, q = ngx_queue_prev(&ticket->queue);
+         n < NGX_QUEUES_GATE_RECENT && q != &ticket->gate->waiting;
+         n++, q = ngx_queue_prev(q))
+    {
+        other = ngx_queue_data(q, ngx_queues_ticket_t, queue);
+
+        if (ngx_memcmp(other->name, ticket->name, NGX_QUEUES_GATE_GROUP_LEN)
+            == 0)
+        {
+            return 1;
+        }
+    }
+
+    return 0;
 }
 
 
