@@ -294,6 +294,16 @@ ngx_queues_param_check_variable(ngx_conf_t *cf, const ngx_queues_param_t *param,
                            "\"$%V%s\", or \"${%V}\" if the text is intended",
                            &typed, omitted, param->name, cf->args->elts,
                            &parsed, &meant, omitted, &parsed);
+
+    } else if (ngx_queues_text_starts(&meant, "arg_")
+               || ngx_queues_text_starts(&meant, "cookie_"))
+    {
+        ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+                           "\"$%V%s\" in \"%s=\" of \"%V\" is the variable "
+                           "\"$%V\" followed by constant text: extract the "
+                           "value with \"map\", or write \"${%V}\" if the text "
+                           "is intended", &typed, omitted, param->name,
+                           cf->args->elts, &parsed, &parsed);
     }
 
     return NGX_OK;

@@ -115,6 +115,8 @@ warns('a hyphen in a header value, which may be secret',
 warns('hyphens in several variables',
       enqueue('body=$http_sha-256-$upstream_http_x-user:$sent_http_x-id'),
       map { qq{write "\$$_"} } qw/http_sha_256 upstream_http_x_user sent_http_x_id/);
+warns("a hyphen in \$${_}_", enqueue("deduplication_id=\$${_}_event-id"),
+      qq{with "map", or write "\${${_}_event}"}) for qw/arg cookie/;
 warns('a hyphen in the group of a gate', { http => 'queues_gate o/p/g;',
       locations => "location / { queues_wait o/p/g group_id=\$http_x-tenant; $proxy }" },
       '"$http_x-tenant" in "group_id=" of "queues_wait"');
