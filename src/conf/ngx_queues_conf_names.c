@@ -16,9 +16,6 @@
 
 #define NGX_QUEUES_CONF_SEPARATORS   " \t\r\n"
 
-/* the system ignores further ones */
-#define NGX_QUEUES_CONF_NAME_SERVERS_MAX  3
-
 
 typedef struct {
     ngx_array_t  servers;       /* ngx_str_t, as "resolver" takes them */
@@ -219,19 +216,92 @@ ngx_queues_conf_names_previous(ngx_cycle_t *old, ngx_str_t *host)
 }
 
 
-/* The system also finds names that its name servers lack, as with mDNS. */
+/*
+ * NGX_DECLINED if the name servers lack the name, which the system may still
+ * find, as with mDNS.  NGX_AGAIN if they fail.
+ */
 
-static ngx_uint_t
-ngx_queues_conf_names_in_dns(ngx_url_t *url)
+static ngx_int_t
+ngx_queues_conf_names_query(ngx_str_t *name, ngx_addr_t *expected)
 {
     int     type;
     u_char  answer[NS_PACKETSZ];
 
-    type = (url->addrs->sockaddr->sa_family == AF_INET) ? ns_t_a : ns_t_aaaa;
+    type = (expected->sockaddr->sa_family == AF_INET) ? ns_t_a : ns_t_aaaa;
 
-    return res_query((char *) url->host.data, ns_c_in, type, answer,
-                     sizeof(answer)) != -1
-           || (h_errno != HOST_NOT_FOUND && h_errno != NO_DATA);
+    if (res_query((char *) name->data, ns_c_in, type, answer, sizeof(answer))
+        != -1)
+    {
+        return NGX_OK;
+    }
+
+    return (h_errno == HOST_NOT_FOUND || h_errno == NO_DATA) ? NGX_DECLINED
+                                                             : NGX_AGAIN;
+}
+
+
+static ngx_uint_t
+ngx_queues_conf_names_overlap(ngx_queues_conf_node_t *seed, ngx_url_t *url)
+{
+    ngx_addr_t  *a, *b;
+
+    for (a = seed->addrs; a < seed->addrs + seed->naddrs; a++) {
+        for (b = url->addrs; b < url->addrs + url->naddrs; b++) {
+            if (ngx_cmp_sockaddr(a->sockaddr, a->socklen, b->sockaddr,
+                                 b->socklen, 0)
+                == NGX_OK)
+            {
+                return 1;
+            }
+        }
+    }
+
+    return 0;
+}
+
+
+/*
+ * Tries an absolute name, and returns whether the search ends with it.  If its
+ * lookup fails, it may still be the one that the system has found.  So it is
+ * kept, unless a later name has one of the seed's addresses.
+ */
+
+static ngx_uint_t
+ngx_queues_conf_names_try(ngx_conf_t *cf, ngx_queues_conf_node_t *seed,
+    ngx_str_t *absolute, ngx_queues_conf_name_t *previous)
+{
+    ngx_int_t   in_dns;
+    ngx_str_t   name = { absolute->len - 1, absolute->data };
+    ngx_url_t   url = { .host = *absolute };
+    ngx_uint_t  found;
+
+    found = (ngx_inet_resolve_host(cf->temp_pool, &url) == NGX_OK);
+    in_dns = ngx_queues_conf_names_query(absolute, seed->addrs);
+    found |= (in_dns == NGX_OK);
+
+    if (previous && previous->answered
+        && ngx_queues_same_name(&previous->name, &name))
+    {
+        /* the seed's addresses may be those of a later domain's server */
+
+        if (url.naddrs == 0) {
+            seed->naddrs = 0;
+            return 1;
+        }
+
+    } else if (seed->dns.source == NGX_QUEUES_CONF_DNS_SYSTEM
+               && !(url.naddrs && ngx_queues_conf_names_overlap(seed, &url)))
+    {
+        return 0;
+    }
+
+    if (found || in_dns == NGX_AGAIN) {
+        seed->dns.source = NGX_QUEUES_CONF_DNS_SYSTEM;
+        seed->dns.name = name;
+        seed->dns.answered = (found && in_dns != NGX_DECLINED);
+    }
+
+    return found;
 }
 
 
@@ -247,7 +317,6 @@ ngx_queues_conf_names_complete(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns,
 {
     u_char      *p;
     ngx_str_t    host, name, *domains;
-    ngx_url_t    url;
     ngx_uint_t   i, dots, ndomains, bare;
 
     host = seed->host;
@@ -273,17 +342,13 @@ ngx_queues_conf_names_complete(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns,
     bare = (dots >= dns->ndots) ? 0 : ndomains;
 
     for (i = 0; i <= ndomains; i++) {
-        ngx_memzero(&url, sizeof(ngx_url_t));
-
-        p = ngx_pnalloc(cf->pool,
-                        host.len + 3 + (i == bare ? 0 : domains->len));
-        if (p == NULL) {
+        name.data = ngx_pnalloc(cf->pool,
+                                host.len + 3 + (i == bare ? 0 : domains->len));
+        if (name.data == NULL) {
             return NGX_ERROR;
         }
 
-        url.host.data = p;
-
-        p = ngx_sprintf(p, "%V.", &host);
+        p = ngx_sprintf(name.data, "%V.", &host);
 
         if (i != bare) {
             p = ngx_sprintf(p, "%V.", domains++);
@@ -291,22 +356,9 @@ ngx_queues_conf_names_complete(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns,
 
         *p = '\0';
 
-        url.host.len = p - url.host.data;
+        name.len = p - name.data;
 
-        name.data = url.host.data;
-        name.len = url.host.len - 1;
-
-        if (ngx_inet_resolve_host(cf->temp_pool, &url) == NGX_OK) {
-            seed->dns.source = NGX_QUEUES_CONF_DNS_SYSTEM;
-            seed->dns.name = name;
-            seed->dns.answered = ngx_queues_conf_names_in_dns(&url);
-            break;
-        }
-
-        /* the name is missing, and a later domain has another server */
-
-        if (previous && ngx_queues_same_name(&previous->name, &name)) {
-            seed->naddrs = 0;
+        if (ngx_queues_conf_names_try(cf, seed, &name, previous)) {
             break;
         }
     }
@@ -359,11 +411,11 @@ ngx_queues_conf_names_source(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns,
 
 
 static ngx_resolver_t *
-ngx_queues_conf_names_resolver(ngx_conf_t *cf, ngx_array_t *servers)
+ngx_queues_conf_names_resolver(ngx_conf_t *cf, ngx_str_t *servers, ngx_uint_t n)
 {
     ngx_resolver_t  *resolver;
 
-    resolver = ngx_resolver_create(cf, servers->elts, servers->nelts);
+    resolver = ngx_resolver_create(cf, servers, n);
 
     /*
      * Answers expire immediately.  Even "valid=1s" keeps one for up to two
@@ -409,7 +461,7 @@ ngx_queues_conf_names_copy(ngx_conf_t *cf, ngx_resolver_t *original)
         }
     }
 
-    copy = ngx_queues_conf_names_resolver(cf, &servers);
+    copy = ngx_queues_conf_names_resolver(cf, servers.elts, servers.nelts);
     if (copy == NULL) {
         return NULL;
     }
@@ -427,10 +479,39 @@ ngx_queues_conf_names_copy(ngx_conf_t *cf, ngx_resolver_t *original)
 }
 
 
+static ngx_int_t
+ngx_queues_conf_names_system(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis,
+    ngx_array_t *servers, ngx_uint_t ipv6)
+{
+    ngx_str_t *server = servers->elts;
+
+    ngx_uint_t       i;
+    ngx_resolver_t  *resolver;
+
+    for (i = 0; i < servers->nelts; i++) {
+        resolver = ngx_queues_conf_names_resolver(cf, &server[i], 1);
+        if (resolver == NULL) {
+            return NGX_ERROR;
+        }
+
+#if (NGX_HAVE_INET6)
+        /* unlike the system, nginx fails a lookup if only AAAA fails */
+        resolver->ipv6 = ipv6;
+#endif
+
+        redis->system_resolvers[i] = resolver;
+    }
+
+    redis->nsystem_resolvers = servers->nelts;
+
+    return NGX_OK;
+}
+
+
 ngx_int_t
 ngx_queues_conf_follow_names(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
 {
-    ngx_uint_t               i;
+    ngx_uint_t               i, ipv6;
     ngx_queues_conf_dns_t    dns;
     ngx_queues_conf_node_t  *seed;
 
@@ -444,15 +525,7 @@ ngx_queues_conf_follow_names(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
         return NGX_ERROR;
     }
 
-    redis->system_resolver = ngx_queues_conf_names_resolver(cf, &dns.servers);
-    if (redis->system_resolver == NULL) {
-        return NGX_ERROR;
-    }
-
-#if (NGX_HAVE_INET6)
-    /* unlike the system, nginx fails a lookup if only its AAAA query fails */
-    redis->system_resolver->ipv6 = 0;
-#endif
+    ipv6 = 0;
 
     for (i = 0; i < redis->nseeds; i++) {
         seed = &redis->seeds[i];
@@ -461,9 +534,7 @@ ngx_queues_conf_follow_names(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
             return NGX_ERROR;
         }
 
-#if (NGX_HAVE_INET6)
-        redis->system_resolver->ipv6 |= !seed->dns.ipv4_only;
-#endif
+        ipv6 |= !seed->dns.ipv4_only;
 
         if (seed->naddrs == 0) {
             ngx_log_error(NGX_LOG_WARN, cf->log, 0,
@@ -483,5 +554,5 @@ ngx_queues_conf_follow_names(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
         }
     }
 
-    return NGX_OK;
+    return ngx_queues_conf_names_system(cf, redis, &dns.servers, ipv6);
 }

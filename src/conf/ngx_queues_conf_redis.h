@@ -23,6 +23,10 @@ typedef enum {
 } ngx_queues_conf_mode_e;
 
 
+/* the system ignores further ones */
+#define NGX_QUEUES_CONF_NAME_SERVERS_MAX  3
+
+
 /* the name servers that workers ask for a host */
 
 typedef enum {
@@ -38,7 +42,7 @@ typedef enum {
 typedef struct {
     ngx_queues_conf_dns_e  source;
     ngx_str_t              name;        /* for the system's name servers */
-    unsigned               answered:1;  /* they have known the name */
+    ngx_uint_t             answered;    /* a bit for each that has known it */
     unsigned               failing:1;   /* their last lookup failed */
     unsigned               ipv4_only:1;
 } ngx_queues_conf_name_t;
@@ -115,8 +119,11 @@ typedef struct {
     ngx_flag_t        tls_verify;
 
     ngx_resolver_t   *resolver;         /* NULL unless http{} has one */
-    ngx_resolver_t   *system_resolver;  /* from /etc/resolv.conf */
     ngx_msec_t        resolver_timeout;
+
+    /* one for each name server in /etc/resolv.conf, or nginx would rotate */
+    ngx_resolver_t   *system_resolvers[NGX_QUEUES_CONF_NAME_SERVERS_MAX];
+    ngx_uint_t        nsystem_resolvers;
 
     ngx_str_t         library;          /* text of the function library with
                                            its "#!lua name=" line */

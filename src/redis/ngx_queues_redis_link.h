@@ -99,10 +99,12 @@ typedef struct {
     ngx_queues_redis_address_t        current;      /* of the attempt */
     ngx_queues_conf_dns_e             source;       /* of that address */
     ngx_resolver_ctx_t               *ctx;
+    ngx_uint_t                        name_server;  /* in /etc/resolv.conf */
     ngx_event_t                       resolved;     /* posted */
 
     unsigned                          replica:1;    /* this pass found one */
     unsigned                          backup:1;     /* it gave the address */
+    unsigned                          secondary:1;  /* a later name server */
     unsigned                          provisional:1;  /* a lookup failed */
 } ngx_queues_redis_peers_t;
 
@@ -284,7 +286,7 @@ void ngx_queues_redis_peers_follow(ngx_queues_redis_link_t *l);
  * NGX_NO_RESOLVER if it must not be looked up, and NULL when out of memory.
  */
 ngx_resolver_ctx_t *ngx_queues_redis_peers_lookup(ngx_queues_redis_link_t *l,
-    ngx_uint_t backup);
+    ngx_uint_t backup, ngx_uint_t name_server);
 /*
  * Records the result of a lookup.  Returns NGX_OK if it is conclusive: the
  * name's own source has answered, or the name was removed.

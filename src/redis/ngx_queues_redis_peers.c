@@ -33,7 +33,9 @@ ngx_queues_redis_peers_init(void)
 
     /* in a replacement worker, the slot still has the pid of the dead one */
 
-    if (ngx_processes[ngx_process_slot].pid > 0) {
+    if (ngx_process_slot < ngx_last_process
+        && ngx_processes[ngx_process_slot].pid > 0)
+    {
         ngx_queues_redis_peers_loaded -= NGX_QUEUES_REDIS_FRESH;
     }
 }
@@ -53,7 +55,8 @@ ngx_queues_redis_peers_set(ngx_queues_redis_link_t *l,
 
 
 ngx_resolver_ctx_t *
-ngx_queues_redis_peers_lookup(ngx_queues_redis_link_t *l, ngx_uint_t backup)
+ngx_queues_redis_peers_lookup(ngx_queues_redis_link_t *l, ngx_uint_t backup,
+    ngx_uint_t name_server)
 {
     ngx_uint_t                by_system;
     ngx_resolver_ctx_t       *ctx;
@@ -79,8 +82,8 @@ ngx_queues_redis_peers_lookup(ngx_queues_redis_link_t *l, ngx_uint_t backup)
         return NGX_NO_RESOLVER;
     }
 
-    ctx = ngx_resolve_start(by_system ? conf->system_resolver : conf->resolver,
-                            NULL);
+    ctx = ngx_resolve_start(by_system ? conf->system_resolvers[name_server]
+                                      : conf->resolver, NULL);
 
     if (ctx == NULL || ctx == NGX_NO_RESOLVER) {
         return ctx;
@@ -88,12 +91,10 @@ ngx_queues_redis_peers_lookup(ngx_queues_redis_link_t *l, ngx_uint_t backup)
 
     ctx->name = by_system ? l->node->dns.name : l->node->host;
     ctx->data = l;
-    ctx->timeout = conf->connect_timeout;
     ctx->cancelable = 1;
-
-    if (!by_system) {
-        ctx->timeout = ngx_min(conf->resolver_timeout, ctx->timeout);
-    }
+    ctx->timeout = by_system
+                   ? ngx_max(conf->connect_timeout / conf->nsystem_resolvers, 1)
+                   : ngx_min(conf->connect_timeout, conf->resolver_timeout);
 
     return ctx;
 }
@@ -123,30 +124,12 @@ ngx_queues_redis_peers_backup_due(ngx_queues_redis_link_t *l)
 }
 
 
-void
-ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l)
+static void
+ngx_queues_redis_peers_resolve(ngx_queues_redis_link_t *l, ngx_uint_t backup)
 {
-    ngx_uint_t           fresh;
     ngx_resolver_ctx_t  *ctx;
 
-    l->peers.backup = 0;
-    l->peers.provisional = 0;
-
-    fresh = !l->failed && l->node->naddrs
-            && ngx_current_msec - ngx_queues_redis_peers_loaded
-               < NGX_QUEUES_REDIS_FRESH;
-
-    if (fresh || l->node->dns.source == NGX_QUEUES_CONF_DNS_NONE
-        || ngx_queues_redis_peers_led(l))
-    {
-        ngx_queues_redis_link_connect(l);
-        return;
-    }
-
-    l->peers.provisional = 1;
-
-    ctx = ngx_queues_redis_peers_lookup(l,
-                                        ngx_queues_redis_peers_backup_due(l));
+    ctx = ngx_queues_redis_peers_lookup(l, backup, l->peers.name_server);
 
     if (ctx == NULL || ctx == NGX_NO_RESOLVER) {
         ngx_queues_redis_link_connect(l);
@@ -166,11 +149,70 @@ ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l)
 }
 
 
+static void
+ngx_queues_redis_peers_next_server_handler(ngx_event_t *ev)
+{
+    ngx_queues_redis_link_t *l = ev->data;
+
+    l->peers.name_server++;
+
+    /* for an unknown name, the system's name servers are the backup */
+
+    ngx_queues_redis_peers_resolve(l, l->node->dns.source
+                                      == NGX_QUEUES_CONF_DNS_EITHER);
+}
+
+
+void
+ngx_queues_redis_peers_start(ngx_queues_redis_link_t *l)
+{
+    ngx_uint_t  fresh;
+
+    l->peers.name_server = 0;
+    l->peers.secondary = 0;
+    l->peers.backup = 0;
+    l->peers.provisional = 0;
+
+    fresh = !l->failed && l->node->naddrs
+            && ngx_current_msec - ngx_queues_redis_peers_loaded
+               < NGX_QUEUES_REDIS_FRESH;
+
+    if (fresh || l->node->dns.source == NGX_QUEUES_CONF_DNS_NONE
+        || ngx_queues_redis_peers_led(l))
+    {
+        ngx_queues_redis_link_connect(l);
+        return;
+    }
+
+    l->peers.provisional = 1;
+
+    ngx_queues_redis_peers_resolve(l, ngx_queues_redis_peers_backup_due(l));
+}
+
+
+/* Returns the name server's bit in "answered", or 0 for "resolver". */
+
+static ngx_uint_t
+ngx_queues_redis_peers_server_bit(ngx_queues_conf_redis_t *conf,
+    ngx_resolver_ctx_t *ctx)
+{
+    ngx_uint_t  i;
+
+    for (i = 0; i < conf->nsystem_resolvers; i++) {
+        if (ctx->resolver == conf->system_resolvers[i]) {
+            return (ngx_uint_t) 1 << i;
+        }
+    }
+
+    return 0;
+}
+
+
 ngx_int_t
 ngx_queues_redis_peers_learn(ngx_queues_redis_link_t *l,
     ngx_resolver_ctx_t *ctx)
 {
-    ngx_uint_t                  by_system, removed;
+    ngx_uint_t                  server, removed;
     ngx_queues_conf_dns_e       source;
     ngx_queues_conf_name_t     *dns;
     ngx_queues_redis_answer_t  *known;
@@ -178,17 +220,17 @@ ngx_queues_redis_peers_learn(ngx_queues_redis_link_t *l,
     dns = &l->node->dns;
     known = ngx_queues_redis_peers_known(l);
 
-    by_system = (ctx->resolver == l->conf->system_resolver);
-    source = by_system ? NGX_QUEUES_CONF_DNS_SYSTEM
-                       : NGX_QUEUES_CONF_DNS_RESOLVER;
+    server = ngx_queues_redis_peers_server_bit(l->conf, ctx);
+    source = server ? NGX_QUEUES_CONF_DNS_SYSTEM : NGX_QUEUES_CONF_DNS_RESOLVER;
 
     /* public name servers deny every private name, which proves nothing */
 
     removed = ctx->state == NGX_RESOLVE_NXDOMAIN
-              && (source == known->source || (by_system && dns->answered));
+              && (server ? (dns->answered & server) != 0
+                         : source == known->source);
 
-    if (by_system) {
-        dns->answered |= (ctx->state == NGX_OK);
+    if (server) {
+        dns->answered |= (ctx->state == NGX_OK) ? server : 0;
         dns->failing = (ctx->state != NGX_OK && !removed);
     }
 
@@ -239,8 +281,11 @@ ngx_queues_redis_peers_handler(ngx_resolver_ctx_t *ctx)
 {
     ngx_queues_redis_link_t *l = ctx->data;
 
+    ngx_event_handler_pt  next = ngx_queues_redis_peers_connect_handler;
+
     if (ngx_queues_redis_peers_learn(l, ctx) == NGX_OK) {
-        l->peers.provisional = 0;
+        l->peers.secondary = (l->peers.name_server > 0);
+        l->peers.provisional = l->peers.secondary;
 
     } else if (ctx->state == NGX_OK && ctx->resolver == l->conf->resolver
                && l->leader == NULL)
@@ -249,7 +294,15 @@ ngx_queues_redis_peers_handler(ngx_resolver_ctx_t *ctx)
                                        &ctx->addrs[ngx_random() % ctx->naddrs]);
     }
 
-    if (ctx->state != NGX_OK) {
+    /* like the system, ask the next name server only if this one has failed */
+
+    if (ctx->state != NGX_OK && ctx->state != NGX_RESOLVE_NXDOMAIN
+        && ctx->resolver != l->conf->resolver
+        && l->peers.name_server + 1 < l->conf->nsystem_resolvers)
+    {
+        next = ngx_queues_redis_peers_next_server_handler;
+
+    } else if (ctx->state != NGX_OK) {
         ngx_log_error(NGX_LOG_WARN, &l->log, 0,
                       "%V could not be resolved (%i: %s)%s", &ctx->name,
                       ctx->state, ngx_resolver_strerror(ctx->state),
@@ -266,9 +319,7 @@ ngx_queues_redis_peers_handler(ngx_resolver_ctx_t *ctx)
      * safe while the resolver calls its handlers.
      */
 
-    ngx_queues_net_event_init(&l->peers.resolved,
-                              ngx_queues_redis_peers_connect_handler, l,
-                              &l->log);
+    ngx_queues_net_event_init(&l->peers.resolved, next, l, &l->log);
 
     ngx_post_event(&l->peers.resolved, &ngx_posted_events);
 }

@@ -9,7 +9,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Dns;
-use NgxQueues::Dns::System qw/system_dns at/;
+use NgxQueues::Dns::System qw/system_dns configure_resolver at/;
 use NgxQueues::Enqueue qw/queue/;
 use NgxQueues::Findings qw/findings/;
 use NgxQueues::Process qw/free_port/;
@@ -37,13 +37,13 @@ sub reload { return $server->reload(drained => 20) }
 # Every case starts with empty servers. Only the system knows the name.
 
 sub start {
-    my ($host, $answer) = @_;
+    my ($host, $answer, %more_names) = @_;
 
     $server->quit if $server->pid;
     $_->command('FLUSHALL') for values %redis;
     $public->unset('*');
     $system->unset('redis.other.test');
-    $system->set($name => $answer // at(2));
+    $system->set($name => $answer // at(2), %more_names);
 
     $server->configure(http => "queues_redis $host:$port; queues_queue acme/shop/inbox; "
                                . 'resolver ' . $public->address . ';');
@@ -239,6 +239,53 @@ subtest 'only AAAA queries fail' => sub {
         disconnect(2);
         stores_in(3, "$rcode: a move is followed");
     }
+};
+
+subtest 'DNS fails just after the system has found the name' => sub {
+    start('redis', { %{ at(2) }, next => [$failure] }, 'redis.other.test' => at(3));
+    $system->set($name => at(2));
+    disconnect(2);
+    stores_in(2, 'a later search domain does not replace it');
+
+    $system->set($name => at(3));
+    disconnect(2);
+    stores_in(3, 'a move is followed');
+};
+
+subtest 'an earlier search domain always fails' => sub {
+    start('redis', $failure, 'redis.other.test' => at(2));
+    stores_in(2, 'the later one has the name');
+
+    $system->set('redis.other.test' => at(3));
+    disconnect(2);
+    stores_in(3, 'a move is followed');
+};
+
+subtest 'a second name server has other answers' => sub {
+    my $second = NgxQueues::Dns->on_address('127.0.0.9', 53);
+
+    configure_resolver("nameserver 127.0.0.1\nnameserver 127.0.0.9\n");
+    start($name);
+    $system->set($name => $failure);
+    disconnect(2);
+    stores_in(2, 'its denial does not remove the name');
+
+    $system->set($name => at(2));
+    $second->set($name => at(3));
+
+    for (1 .. 3) {
+        disconnect(2);
+        stores_in(2, 'it is not used while the first one answers');
+    }
+
+    $system->set($name => $failure);
+    disconnect(2);
+    stores_in(3, 'it is used while the first one fails');
+
+    inspect();
+    $system->set($name => at(2));
+    wait_for { findings($server); !clients(3) };
+    stores_in(2, 'and only until that one is back');
 };
 
 $server->finish(allow => [qr/data loss/]);

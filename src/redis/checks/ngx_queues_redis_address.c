@@ -21,6 +21,7 @@ static void ngx_queues_redis_address_done(ngx_resolver_ctx_t *ctx);
 void
 ngx_queues_redis_address_check(ngx_queues_redis_link_t *l, ngx_uint_t now)
 {
+    ngx_uint_t                  turn, nservers;
     ngx_resolver_ctx_t         *ctx;
     ngx_queues_redis_lookup_t  *lookup;
 
@@ -41,8 +42,13 @@ ngx_queues_redis_address_check(ngx_queues_redis_link_t *l, ngx_uint_t now)
         return;
     }
 
-    ctx = ngx_queues_redis_peers_lookup(l, l->node->dns.failing
-                                           && lookup->failures % 2);
+    /* while they fail, the system's name servers and "resolver" take turns */
+
+    nservers = l->conf->nsystem_resolvers;
+    turn = l->node->dns.failing ? lookup->failures % (nservers + 1) : 0;
+
+    ctx = ngx_queues_redis_peers_lookup(l, turn == nservers,
+                                        turn < nservers ? turn : 0);
     if (ctx == NULL) {
         return;
     }
@@ -132,8 +138,12 @@ ngx_queues_redis_address_done(ngx_resolver_ctx_t *ctx)
 
     lookup = &l->shard->inspect->lookup;
 
+    /* only the first name server can confirm a later one's answer */
+
     if (ngx_queues_redis_peers_learn(l, ctx) == NGX_OK
-        && l->peers.provisional)
+        && l->peers.provisional
+        && (!l->peers.secondary
+            || ctx->resolver == l->conf->system_resolvers[0]))
     {
         l->peers.provisional = 0;
 

@@ -40,16 +40,22 @@ sub new {
 sub on_port {
     my ($class, $port, %names) = @_;
 
-    my $self = bless { port => $port }, $class;
+    return $class->on_address('127.0.0.1', $port, %names);
+}
+
+sub on_address {
+    my ($class, $host, $port, %names) = @_;
+
+    my $self = bless { host => $host, port => $port }, $class;
 
     $self->{helper} = NgxQueues::Helper->start('NgxQueues::Dns::Server',
-        { port => $self->{port}, names => \%names });
+        { host => $host, port => $port, names => \%names });
 
     return $self;
 }
 
 sub port { $_[0]{port} }
-sub address { "127.0.0.1:$_[0]{port}" }
+sub address { "$_[0]{host}:$_[0]{port}" }
 
 sub set { my $dns = shift; $dns->{helper}->call(set => @_) }
 sub unset { my $dns = shift; $dns->{helper}->call(unset => @_) }

@@ -41,7 +41,7 @@ sub run {
     $SIG{PIPE} = 'IGNORE';
     %names = %{ $config->{names} };
 
-    my @at = (LocalAddr => '127.0.0.1', LocalPort => $config->{port});
+    my @at = (LocalAddr => $config->{host}, LocalPort => $config->{port});
     my $udp = IO::Socket::INET->new(@at, Proto => 'udp') or die "UDP: $!";
     my $tcp = IO::Socket::INET->new(@at, Listen => 64, ReuseAddr => 1)
         or die "TCP: $!";

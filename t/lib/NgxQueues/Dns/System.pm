@@ -16,7 +16,9 @@ use Test::More;
 use NgxQueues::Dns;
 use NgxQueues::Process qw/spurt temp_dir/;
 
-our @EXPORT_OK = qw/system_dns at/;
+our @EXPORT_OK = qw/system_dns configure_resolver at/;
+
+my $dir;
 
 sub system_dns {
     my (%files) = @_;
@@ -29,17 +31,26 @@ sub system_dns {
     }
 
     my ($SIOCSIFFLAGS, $IFF_UP) = (0x8914, 1);
-    my $dir = temp_dir();
+
+    $dir = temp_dir();
 
     socket my $control, AF_INET, SOCK_DGRAM, 0 or die "socket: $!\n";
     ioctl $control, $SIOCSIFFLAGS, my $request = pack('a16 s x22', 'lo', $IFF_UP) or die "lo: $!\n";
 
     spurt("$dir/hosts", "127.0.0.1 localhost\n" . ($files{hosts} // ''));
-    spurt("$dir/resolv.conf", $files{'resolv.conf'} // "nameserver 127.0.0.1\n");
+    configure_resolver($files{'resolv.conf'} // "nameserver 127.0.0.1\n");
 
     system(qw/mount --bind/, "$dir/$_", "/etc/$_") == 0 or die "mount\n" for qw/hosts resolv.conf/;
 
     return NgxQueues::Dns->on_port(53);
+}
+
+# Replaces the text of the test's /etc/resolv.conf.
+
+sub configure_resolver {
+    my ($text) = @_;
+
+    return spurt("$dir/resolv.conf", $text);
 }
 
 # An answer with the addresses 127.0.0.N.
