@@ -103,15 +103,13 @@ sub check {
     is($served + @rejected, $case->{clients} + @others, 'no rejected request has run');
     is_deeply([ grep { $site->logged(uri($case, $_)) !~ /^$outcome / } @rejected ], [], "the others get $outcome");
 
-    my $advice = qr/gate "o\/p\/app" rejected the request: .* raise "$case->{raise}"/;
-
-    like($site->node->error_log, $advice, 'the log names the directive');
+    like($site->node->error_log, qr/gate "o\/p\/app" rejected the request: .* raise "$case->{raise}"/,
+         'the log names the directive');
 
     $site->redis->start if $case->{offline};
     $site->await_counts(0, 0);
 
-    return $site->finish(allow => [ $advice, qr/connect\(\) failed|lower "max_waiting="|exceed open file/,
-                                    qr/buffered to a temporary file/, $case->{offline} ? qr/Redis/i : () ]);
+    return $site->finish;
 }
 
 subtest $_->{name}, \&check, $_ for @cases;

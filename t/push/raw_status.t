@@ -101,6 +101,6 @@ is(scalar(() = slurp($log) =~ /got b'event'/g), 1, 'http.server: delivered once'
 stop($python, 'TERM');
 
 $p->finish(allow => [qr/upstream prematurely closed|upstream sent invalid chunked/,
-                     qr/returned 410, which is in "pauseOn"/, $unended]);
+                     qr/returned 410, which is in "pauseOn"/]);
 
 done_testing;
