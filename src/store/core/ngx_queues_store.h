@@ -108,6 +108,8 @@ struct ngx_queues_store_result_s {
                                                  memory */
     ngx_uint_t                    reserve;    /* unavailable: what is left of
                                                  it is for other senders */
+    unsigned                      unsent:1;   /* unavailable: there was no
+                                                 connection */
     unsigned                      unreadable:1;  /* unavailable: this node
                                                     cannot unpack messages */
     unsigned                      withheld:1; /* a receive is empty because its

@@ -210,8 +210,10 @@ ngx_queues_store_damage_log(ngx_str_t *root, u_char *text, u_char *last)
 ngx_uint_t
 ngx_queues_store_is_outage(ngx_queues_store_result_t *result)
 {
+    /* the connection can be back before an unsent call's result arrives */
+
     return result->code == NGX_QUEUES_STORE_UNAVAILABLE
-           && (ngx_exiting || ngx_terminate
+           && (result->unsent || ngx_exiting || ngx_terminate
                || !ngx_queues_store_ready(result->root));
 }
 
