@@ -19,7 +19,7 @@ use NgxQueues::Wait;
 local $ENV{QUEUES_BACKLOG} = '* disk after=0';
 
 my %services = compose_services();
-my $container = NgxQueues::Image->new('ngx_queues', hosts => ['redis']);
+my $container = NgxQueues::Image->new('ngx_queues');
 my $dns = NgxQueues::Dns->on_port(53);
 my $dir = $container->dir;
 
@@ -173,8 +173,10 @@ stop($redis->{pid}, 'TERM', 30);
 is(setup_key(), undef, 'a later start does not print the key');
 is(slurp("$dir/secrets/key"), "$key\n", 'which survives a restart');
 
-# The second start takes everything from variables, and runs as root.
+# The second start takes everything from variables, and runs as root. Its
+# /etc/hosts has the name "redis".
 
+$container = NgxQueues::Image->new('ngx_queues', hosts => ['redis']);
 $redis = start_redis('--requirepass', my $password = 'a "quoted" password');
 $broker = $container->start_broker({ user => 'root', environment => {
     QUEUES_BACKLOG         => "acme/shop compress\r\n",
@@ -207,7 +209,7 @@ like(output(qw{curl -sS --noproxy * --aws-sigv4 aws:amz:us-east-1:sqs -u},
 stop($redis->{pid}, 'TERM', 30);
 ok(!$container->healthy, 'the health check fails without Redis');
 
-# Now only /etc/hosts has the name "redis", and nginx's resolver does not read it.
+# Now only /etc/hosts has the name "redis".
 
 $dns->set(redis => { rcode => 'NXDOMAIN' });
 $redis = start_redis('--requirepass', $password);
