@@ -4,6 +4,8 @@ import os
 import sys
 import time
 
+from celery.signals import worker_ready
+from celery.worker import state
 from tasks import app
 
 app.conf.task_default_queue = os.environ["QUEUE"]
@@ -20,6 +22,15 @@ def job(name):
         time.sleep(0.05)
     if name == "fail":
         raise RuntimeError(name)
+
+
+@worker_ready.connect
+def report_active_job(sender, **_):
+    # Celery's own "Task accepted" comes from a callback in which 5.2 loses SIGTERM.
+    if state.active_requests:
+        os.write(2, b"A job is active\n")
+    else:
+        sender.timer.call_after(0.1, report_active_job, (sender,))
 
 
 if sys.argv[1] == "send":

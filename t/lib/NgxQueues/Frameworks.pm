@@ -31,7 +31,7 @@ my $programs = "$top/t/client/frameworks";
 my @frameworks = (
     { name => 'celery', fetches_ahead => 1, default_timeout => 120,
       command => ($ENV{CELERY_PYTHON} // 'python3') . " $programs/celery_jobs.py",
-      stopping => qr/Warm shutdown/ },
+      active => qr/A job is active/, stopping => qr/Warm shutdown/ },
     { name => 'messenger', fetches_ahead => 1, resends => 1, default_timeout => 30,
       command => ($ENV{MESSENGER_PHP} // 'php') . " $programs/messenger.php",
       stopping => qr/Received (?:SIGTERM|signal)/ },
@@ -135,6 +135,11 @@ sub stop_during_job {
 
     ok(wait_for(sub { $self->started && (split ' ', $self->counts)[1] >= $fetched }, 120),
        'a worker starts a job') or diag(slurp($log));
+
+    # Celery runs the job in a child process. If the signal comes before the parent
+    # knows that the job has started, version 5.2 never acknowledges it.
+
+    wait_for { slurp($log) =~ $self->{active} } 60 if $self->{active};
 
     kill TERM => $worker;
     ok(wait_for(sub { slurp($log) =~ $self->{stopping} }, 60), 'and gets SIGTERM')
