@@ -25,8 +25,6 @@ my $s = NgxQueues::Server->new(workers => 2, redis => { clock => 1 },
     locations => 'location /api/v1/ { queues_queen_api o/p; '
                  . 'queues_auth off; }');
 
-$s->wait_for_library;
-
 my $c = $s->client(timeout => 20);
 my $clock = $s->redis->clock;
 my $json = JSON::PP->new->utf8->canonical;

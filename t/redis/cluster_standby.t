@@ -108,7 +108,7 @@ subtest 'the first seed hangs at startup' => sub {
     my $queue = queue_on($server, $list_shard);
     my $subscription = $push->subscribe(queue => $queue);
 
-    $server->configure(http => $push->directives
+    $server->configure(wait_for_redis => 0, http => $push->directives
         . 'queues_redis_connect_timeout 300s; queues_redis_timeout 2s;');
     $server->quit;
     $push_shard->stop;

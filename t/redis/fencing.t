@@ -82,7 +82,7 @@ subtest 'a partition with a failover' => sub {
 
     # It reaches everything, but first asks the sentinel that is out of date.
 
-    my $late = node($redis, '');
+    my $late = node($redis, '', wait_for_redis => 0);
 
     ok(wait_for(sub { health($late) == 200 }, 60), 'another node starts');
     like(connections($far), qr/commands/, 'and uses the new primary');

@@ -39,8 +39,12 @@ my %grants = (
 
 my $login = "queues_redis_user queues;
              queues_redis_password_file $dir/password;";
+
+$redis->load_library;
+
 my $server = NgxQueues::Server->new(
     redis => $redis, workers => 3, accept => '', http => $login,
+    wait_for_redis => 0,
     keys => [ map { sha256_hex($_) . " $_ $grants{$_}[1]" } keys %grants ],
     locations => 'location / { queues_api; }
                   location = /health { queues_health; }

@@ -38,11 +38,21 @@ sub reload {
     return $server->reload(drained => 20);
 }
 
+# The first request may precede the connection, but does not race an upload.
+
+sub connecting_node {
+    my ($redis, %options) = @_;
+
+    $_->load_library for $redis->primaries;
+
+    return NgxQueues::Server->new(@node, %options, redis => $redis, wait_for_redis => 0);
+}
+
 sub unknown { return join ' ', map { $_->{check} } findings(@_, 'unknown') }
 
 subtest 'Sentinel' => sub {
     my $redis = NgxQueues::RedisSentinel->new(@safe, replicas => 2);
-    my $server = NgxQueues::Server->new(@node, redis => $redis);
+    my $server = connecting_node($redis);
 
     is(problems($server), 'no_replica_wait', 'the first request');
     is(unknown($server), 'appendfsync replica_persistence sentinel_quorum',
@@ -93,8 +103,7 @@ subtest 'Sentinel' => sub {
 
 subtest 'Cluster' => sub {
     my $redis = NgxQueues::RedisCluster->new(@safe);
-    my $server = NgxQueues::Server->new(@node, redis => $redis,
-        http => 'queues_redis_accept no_replica_wait;');
+    my $server = connecting_node($redis, http => 'queues_redis_accept no_replica_wait;');
 
     is(problems($server), '', 'the first request');
     is(unknown($server), 'appendfsync replica_persistence cluster_coverage',

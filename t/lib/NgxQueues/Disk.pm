@@ -70,7 +70,6 @@ sub server {
     my $server = NgxQueues::Server->new(%options, start => 0);
 
     $self->run(sub { $server->start });
-    $server->wait_for_library;
 
     return $server;
 }

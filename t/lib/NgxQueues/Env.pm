@@ -103,6 +103,10 @@ sub import {
             port => $is{with_port}, no_check => $is{no_check},
             clock => $is{clock});
 
+        # Test::Nginx sends its first request without waiting for an upload
+
+        $_->load_library for $redis->primaries;
+
         $env{REDIS_SOCKET} = $redis->socket if $redis->can('socket');
         $env{REDIS_PORT} = $redis->port if $is{with_port};
 

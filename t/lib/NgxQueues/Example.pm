@@ -353,6 +353,7 @@ sub nginx_start {
         my @workers = NgxQueues::Process::children($pid);
 
         @workers && $self->links >= $before + @workers
+        && $self->redis_cli('redis', qw/FUNCTION LIST/) =~ /ngxq_/
     } 20 if slurp("$dir/etc/nginx/$name.conf") =~ /queues_redis/;
 }
 

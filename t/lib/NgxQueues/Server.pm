@@ -30,6 +30,7 @@ package NgxQueues::Server;
 #     accept           the risks in queues_redis_accept: those of a test Redis
 #     log_level        info
 #     start            0: do not start yet
+#     wait_for_redis   0: a start does not wait for the workers' connections
 #
 # Methods: see below. "finish" is what makes a test of it: without it, nginx
 # and Redis are ended, but nothing is checked.
@@ -39,6 +40,7 @@ use warnings;
 
 use Digest::SHA 'sha256_hex';
 use IO::Socket::INET;
+use List::Util 'uniq';
 use Scalar::Util 'weaken';
 use Test::More ();
 
@@ -54,10 +56,14 @@ use NgxQueues::Wait;
 my $owner = $$;
 my @servers;
 
+my $redis_failure =
+    qr/no connection for (?:commands|discovery)|could not (?:discover|be resolved)/;
+
 sub new {
     my ($class, %options) = @_;
 
-    my $self = bless { workers => 1, %options, allow => [] }, $class;
+    my $self = bless { workers => 1, wait_for_redis => 1, %options,
+                       allow => [] }, $class;
     my $node = $self->{node_of};
 
     $self->{dir} = temp_dir();
@@ -88,16 +94,10 @@ sub new {
     $self->files($node);
     $self->configure;
 
-    if ($self->{start} // 1) {
-        $self->start;
-        $self->wait_for_library if $self->{redis_is_ours}
-            && ($self->{http} // '') =~ /queues_redis_timeout/;
-    }
+    $self->start if $self->{start} // 1;
 
     return $self;
 }
-
-# On a busy machine, loading the function library can outlast a request's timeout.
 
 sub wait_for_project {
     my ($self, $project) = @_;
@@ -107,11 +107,35 @@ sub wait_for_project {
     return wait_at_most { $self->client->get($queues)->{status} == 200 } 60;
 }
 
-sub wait_for_library {
-    my ($self) = @_;
+# On a busy machine, the upload of the function library can outlast a request's
+# timeout. This returns when all workers are connected, or one has failed to.
+# The log of this start begins at $offset.
 
-    for my $primary ($self->redis->primaries) {
-        wait_at_most { $primary->cli('FUNCTION', 'LIST') =~ /ngxq_/ } 20;
+sub wait_for_redis {
+    my ($self, $offset) = @_;
+
+    return if slurp("$self->{dir}/nginx.conf") !~ /\bqueues_redis\s/;
+
+    my $redis = $self->{redis};
+    my $logs_connections = ($self->{log_level} // 'info') =~ /info|debug/;
+    my $log = sub { substr $self->error_log, $offset };
+    my $failed = sub { $log->() =~ $redis_failure };
+
+    if ($logs_connections) {
+        wait_for {
+            $self->{workers} <= uniq($log->() =~ / (\d+)#.*commands is ready/g)
+            || $failed->()
+        } 60 or die "nginx does not connect to Redis; if the test intends "
+                    . "that, set wait_for_redis => 0\n";
+    }
+
+    # Of a cluster, only one shard is known to be ready so far. At a restart,
+    # the test may have made the others unreachable.
+
+    if ($redis && !$offset && (!$logs_connections || $redis->can('ranges'))) {
+        for my $primary (grep { $_->running } $redis->primaries) {
+            wait_at_most { $failed->() || $primary->has_library } 60;
+        }
     }
 
     return;
@@ -269,6 +293,7 @@ sub start {
 
     my $dir = $self->{dir};
     my ($env, $prefix) = sanitizer_env();
+    my $log_offset = -s "$dir/error.log" || 0;
 
     push @{ $self->{prefixes} }, $prefix;
 
@@ -288,6 +313,8 @@ sub start {
         die "nginx does not start:\n", slurp("$dir/nginx.out"),
             $self->error_log;
     }
+
+    $self->wait_for_redis($log_offset) if $self->{wait_for_redis};
 }
 
 # the workers that serve; with all => 1 also those that are shutting down
