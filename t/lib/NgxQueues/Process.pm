@@ -19,6 +19,7 @@ use IO::Socket::INET;
 use POSIX ();
 use Time::HiRes ();
 
+use NgxQueues::Failure ();
 use NgxQueues::Wait;
 
 our @EXPORT_OK = qw/spawn gone reap stop free_port temp_dir spurt slurp
@@ -288,6 +289,8 @@ sub end_all {
     my $result = $?;
 
     alarm 0;
+
+    NgxQueues::Failure::print_logs(@dirs) if NgxQueues::Failure::has_failed();
 
     for my $pid (keys %running) {
         kill TERM => $pid;

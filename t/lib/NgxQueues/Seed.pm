@@ -13,6 +13,8 @@ use warnings;
 
 use Exporter 'import';
 
+use NgxQueues::Failure ();
+
 our @EXPORT = 'seed';
 
 my $owner = $$;
@@ -29,10 +31,8 @@ srand $seed;
 sub seed { return $seed }
 
 END {
-    my $failed = $? || ($INC{'Test/Builder.pm'}
-                        && !Test::Builder->new->is_passing);
-
-    print STDERR "# NGX_QUEUES_SEED=$seed\n" if $failed && $$ == $owner;
+    print STDERR "# NGX_QUEUES_SEED=$seed\n"
+        if $$ == $owner && NgxQueues::Failure::has_failed();
 }
 
 1;

@@ -1,0 +1,85 @@
+#!/usr/bin/perl
+
+# A test file that dies or fails prints the end of nginx's error log, and CI's
+# report names it.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Process qw/spawn reap slurp spurt temp_dir/;
+
+my $dir = temp_dir();
+
+# The shutdown of eight workers logs more lines than are printed.
+
+my $server = <<'END';
+use Test::More;
+use NgxQueues::Server;
+my $server = NgxQueues::Server->new(redis => 0, queues => 0, api => '',
+                                    workers => 8, log_level => 'debug');
+$server->client->get("/missing-$_") for 1 .. 30;
+END
+
+my %files = (
+    dies   => $server . 'die "the reason\n";',
+    fails  => $server . 'fail; done_testing;',
+    passes => $server . '$server->finish; done_testing;',
+    blocks => join("\n", 'use NgxQueues::Env "no_redis";', 'use Test::Nginx::Socket "no_plan";',
+                   'run_tests(); die "the reason\n";', '__DATA__', '', '=== TEST 1',
+                   '--- config', 'location /other { }', '--- request', 'GET /missing-30',
+                   '--- error_code: 404', ''),
+);
+
+# Returns the command's exit code and output.
+
+sub run {
+    my ($out, @command) = @_;
+
+    return reap(spawn({ out => "$dir/$out" }, @command), 300) >> 8, slurp("$dir/$out");
+}
+
+# Runs one of the files as a stage of CI, and returns its output.
+
+sub stage {
+    my ($name, $file) = @_;
+
+    spurt("$dir/$file.t", $files{$file});
+
+    my ($code, $output) = run("$name.log", 'prove', '--timer', "$dir/$file.t");
+
+    spurt("$dir/$name.result", "$name " . ($code ? 'FAILED' : 'passed') . " in 1 s, from 0 s\n");
+
+    return $output;
+}
+
+sub report {
+    unlink "$dir/report";
+
+    return run('report', "$NgxQueues::Process::top/.ci/report", $dir, 1);
+}
+
+unlike(stage(test => 'passes'), qr/error\.log/, 'a file that passes prints no log');
+is((report())[0], 0, 'and the report succeeds');
+
+for my $file (qw/dies fails blocks/) {
+    my $output = stage($file => $file);
+
+    like($output, qr/$file\.t failed; the end of \S+error\.log:\n(?:#.*\n)*#.*missing-30/,
+         "$file: the last error");
+    unlike($output, qr/missing-1\b|\[debug\]/, "$file: no early or debug lines");
+}
+
+spurt("$dir/lint.log", "lint failed\n");
+spurt("$dir/lint.result", "lint FAILED in 1 s, from 0 s\n");
+
+my ($code, $report) = report();
+my ($failed) = $report =~ /^== Failed\n(.*)/ms;
+
+is($code, 1, 'the report fails');
+like($report, qr/^== dies\nthe reason\n(?:#.*\n)*#.*missing-30/m, 'it shows why a file died');
+is($failed =~ s{\Q$dir\E/| +\(Wstat.*}{}gr,
+   "blocks:blocks.t\ndies:dies.t\nfails:fails.t\nlint\n", 'and ends with the failed files');
+
+done_testing;
