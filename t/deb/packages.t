@@ -172,6 +172,7 @@ page('Configure', $_) for 0, 1;
 is(said('stat -c "%U %a" /etc/nginx/queues.* ~/queues.key'),
    join("\n", ('root 600') x 3), 'who can read the secrets');
 have('new', 1, 'it has been reloaded');
+sh('until redis-cli function list | grep -q ngxq_; do sleep 0.2; done');
 like(page('Configure', 2), qr/^hello$/m, 'a message goes through');
 
 is($root->run(lines('Configure', 3)) >> 8, 1, "doctor rejects Debian's redis.conf");

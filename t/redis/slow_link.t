@@ -84,7 +84,7 @@ subtest 'round trips that add up to more than the timeout' => sub {
 };
 
 subtest 'an upload that stalls' => sub {
-    my $server = node(http => $direct);
+    my $server = node(http => $direct, wait_for_redis => 0);
 
     $redis->command(qw/FUNCTION FLUSH/);
     $link->call(set => limit => $small);

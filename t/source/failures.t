@@ -12,20 +12,21 @@ use NgxQueues::Process qw/spawn reap slurp spurt temp_dir/;
 
 my $dir = temp_dir();
 
-# The shutdown of eight workers logs more lines than are printed.
+# Neither the shutdown of eight workers nor the idle servers may displace the errors.
 
 my $server = <<'END';
 use Test::More;
 use NgxQueues::Server;
-my $server = NgxQueues::Server->new(redis => 0, queues => 0, api => '',
-                                    workers => 8, log_level => 'debug');
+my @plain = (redis => 0, queues => 0, api => '');
+my $server = NgxQueues::Server->new(@plain, workers => 8, log_level => 'debug');
+my @idle = map { NgxQueues::Server->new(@plain) } 1 .. 3;
 $server->client->get("/missing-$_") for 1 .. 30;
 END
 
 my %files = (
-    dies   => $server . 'die "the reason\n";',
+    dies   => $server . 'subtest part => sub { die "the reason\nits details\n" };',
     fails  => $server . 'fail; done_testing;',
-    passes => $server . '$server->finish; done_testing;',
+    passes => $server . 'eval { die }; $server->finish; done_testing;',
     blocks => join("\n", 'use NgxQueues::Env "no_redis";', 'use Test::Nginx::Socket "no_plan";',
                    'run_tests(); die "the reason\n";', '__DATA__', '', '=== TEST 1',
                    '--- config', 'location /other { }', '--- request', 'GET /missing-30',
@@ -47,7 +48,8 @@ sub stage {
 
     spurt("$dir/$file.t", $files{$file});
 
-    my ($code, $output) = run("$name.log", 'prove', '--timer', "$dir/$file.t");
+    my ($code, $output) = run("$name.log", qw/prove --timer --exec/,
+                              "$^X -MNgxQueues::Warnings", "$dir/$file.t");
 
     spurt("$dir/$name.result", "$name " . ($code ? 'FAILED' : 'passed') . " in 1 s, from 0 s\n");
 
@@ -60,7 +62,7 @@ sub report {
     return run('report', "$NgxQueues::Process::top/.ci/report", $dir, 1);
 }
 
-unlike(stage(test => 'passes'), qr/error\.log/, 'a file that passes prints no log');
+unlike(stage(test => 'passes'), qr/error\.log|died/, 'a file that passes prints nothing');
 is((report())[0], 0, 'and the report succeeds');
 
 for my $file (qw/dies fails blocks/) {
@@ -68,8 +70,10 @@ for my $file (qw/dies fails blocks/) {
 
     like($output, qr/$file\.t failed; the end of \S+error\.log:\n(?:#.*\n)*#.*missing-30/,
          "$file: the last error");
-    unlike($output, qr/missing-1\b|\[debug\]/, "$file: no early or debug lines");
+    unlike($output, qr/\[debug\]/, "$file: no debug lines");
 }
+
+unlike(slurp("$dir/dies.log"), qr/missing-1\b/, 'only the end is printed');
 
 spurt("$dir/lint.log", "lint failed\n");
 spurt("$dir/lint.result", "lint FAILED in 1 s, from 0 s\n");
@@ -78,8 +82,14 @@ my ($code, $report) = report();
 my ($failed) = $report =~ /^== Failed\n(.*)/ms;
 
 is($code, 1, 'the report fails');
-like($report, qr/^== dies\nthe reason\n(?:#.*\n)*#.*missing-30/m, 'it shows why a file died');
-is($failed =~ s{\Q$dir\E/| +\(Wstat.*}{}gr,
-   "blocks:blocks.t\ndies:dies.t\nfails:fails.t\nlint\n", 'and ends with the failed files');
+like($report, qr/^== dies\n(?:[^=].*\n)*#.*missing-30/m, 'it repeats the error log');
+is($failed =~ s{\Q$dir\E/| +\(Wstat.*}{}gr, <<'END', 'and ends with the failed files');
+blocks:blocks.t
+# blocks.t died: the reason
+dies:dies.t
+# dies.t died: the reason
+fails:fails.t
+lint
+END
 
 done_testing;

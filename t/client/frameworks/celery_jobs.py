@@ -26,7 +26,7 @@ def job(name):
 
 @worker_ready.connect
 def report_active_job(sender, **_):
-    # Celery's own "Task accepted" comes from a callback in which 5.2 loses SIGTERM.
+    # "Task accepted" is logged in a callback in which Celery 5.2 drops SIGTERM.
     if state.active_requests:
         os.write(2, b"A job is active\n")
     else:

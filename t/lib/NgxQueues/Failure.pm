@@ -1,12 +1,11 @@
 package NgxQueues::Failure;
 
-# What a test file adds to its output if it fails or dies. For END blocks.
+# What a test file adds to its output if it fails or dies.
 
 use strict;
 use warnings;
 
 use List::Util 'head';
-use Time::HiRes 'stat';
 
 my $MAX_LOGS = 3;
 my $MAX_LINES = 20;
@@ -17,25 +16,32 @@ my $MAX_LINES = 20;
 my $SHUTDOWN = qr/\[notice\] \S+ (?:signal|exit|gracefully|.* exited with code 0)/;
 my $ROUTINE = qr/$SHUTDOWN|\[info\] .*(?:closed keepalive connection|epoll_wait)/;
 
+# Call this in an END block, where $? is the exit code.
+
 sub has_failed {
     return $? || ($INC{'Test/Builder.pm'} && !Test::Builder->new->is_passing);
 }
 
-# Prints the end of the most recent nginx error logs in these temporary folders.
+# Prints the end of the nginx error logs in these temporary folders, beginning
+# with the log that has the most recent error.
 
 sub print_logs {
     my @dirs = @_;
 
-    my %modified = map { $_ => (stat $_)[9] } grep { -s }
-        map { glob "'$_'/{,run/,servroot/logs/,var/log/nginx/*}error.log" } @dirs;
+    my (%text, %last_error);
 
-    for my $log (head $MAX_LOGS, sort { $modified{$b} <=> $modified{$a} } keys %modified) {
+    my @logs = grep { -s }
+        map { glob "'$_'/{,run/,servroot/logs/,var/log/nginx/{,*/}}error.log" } reverse @dirs;
 
-        # one write, since concurrent files share the output
+    for my $log (@logs) {
+        my @lines = last_lines($log);
 
-        print STDERR join '', "# $0 failed; the end of $log:\n",
-                              map { "#   $_\n" } last_lines($log);
+        $text{$log} = join '', map { "#   $_\n" } @lines;
+        $last_error{$log} = (grep { /\[(?:error|crit|alert|emerg)\]/ } @lines)[-1] // '';
     }
+
+    print STDERR "# $0 failed; the end of $_:\n$text{$_}"
+        for head $MAX_LOGS, sort { $last_error{$b} cmp $last_error{$a} } @logs;
 
     return;
 }

@@ -56,8 +56,10 @@ use NgxQueues::Wait;
 my $owner = $$;
 my @servers;
 
-my $redis_failure =
-    qr/no connection for (?:commands|discovery)|could not (?:discover|be resolved)/;
+# An upload that times out is no failure: it is repeated with a longer limit.
+
+my $no_connection = qr/no connection for (?:commands|discovery): (?!.*upload timed out)/;
+my $redis_failure = qr/$no_connection|could not (?:discover|be resolved)/;
 
 sub new {
     my ($class, %options) = @_;
@@ -108,7 +110,7 @@ sub wait_for_project {
 }
 
 # On a busy machine, the upload of the function library can outlast a request's
-# timeout. This returns when all workers are connected, or one has failed to.
+# timeout. This returns when all workers are connected, or a connection fails.
 # The log of this start begins at $offset.
 
 sub wait_for_redis {
@@ -129,8 +131,8 @@ sub wait_for_redis {
                     . "that, set wait_for_redis => 0\n";
     }
 
-    # Of a cluster, only one shard is known to be ready so far. At a restart,
-    # the test may have made the others unreachable.
+    # That line covers only one shard of a cluster, and higher log levels omit it.
+    # Redis is asked only at the first start: later, the test may have cut it off.
 
     if ($redis && !$offset && (!$logs_connections || $redis->can('ranges'))) {
         for my $primary (grep { $_->running } $redis->primaries) {

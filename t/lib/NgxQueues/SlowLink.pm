@@ -6,6 +6,7 @@ package NgxQueues::SlowLink;
 #     $link->port;
 #     $link->call(set => delay => 0.3);    seconds before each reply is passed on
 #     $link->call(set => limit => 5000);   bytes per connection, then it stalls
+#     $link->call(set => once => 1);       the limit ends with the stalled connection
 #     $link->call('uploaded');             bytes since the last such call
 
 use strict;
@@ -65,6 +66,7 @@ sub run {
         my $size = sysread $from, my $bytes, 8192;
 
         if (!$size) {
+            $config->{limit} = 0 if $config->{once} && ($sent{$from} // 0) > $config->{limit};
             $select->remove($from, $to);
             delete @$_{$from, $to} for \%peer, \%sent;
             close $_ for $from, $to;
