@@ -1,4 +1,4 @@
-// The dashboard in a real Chromium: the stories of t/client/dashboard, four at a time but
+// The dashboard in a real Chromium: the stories of t/client/dashboard, one per core (at most four) but
 // for the last one, which takes the store away. Environment: URL, CHROMIUM, MODULES,
 // KEY (may all), LIMITED (may little), READER (may look at logs alone), BACKLOG (the queues_backlog_path),
 // WEBHOOK_SECRET, APP_IS_UP (the inbox's application fails until this file exists),
@@ -7,6 +7,7 @@
 // Lines "ok - what" and "not ok - what" tell how it went.
 
 import { createRequire } from "node:module"
+import { availableParallelism } from "node:os"
 
 import { backlog } from "./dashboard/backlog.mjs"
 import { Browser } from "./dashboard/browser.mjs"
@@ -47,7 +48,7 @@ try {
     twoCauses, waiting, allFailed, retriesOnOlderNode, queuePolicy, pause, inFlightLimit, fairGroups, schedules, replay, backlog, history,
     problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates })
   const wanted = all.filter(([name]) => !only || only.includes(name))
-  await Promise.all(Array.from({ length: 4 }, async () => {
+  await Promise.all(Array.from({ length: Math.min(4, availableParallelism()) }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())
   }))
   // This changes Redis settings, so it runs alone.
