@@ -338,7 +338,7 @@ is($c->run({ env => { QUEUES_URL => $s->url . '/nowhere' } }, qw/logs list/)->{s
 
 # a server that is overloaded, or has no store
 
-my $busy = NgxQueues::Server->new(node_of => $s, locations => join ' ', map {
+my $busy = NgxQueues::Server->new(redis => 0, queues => 0, locations => join ' ', map {
     "location /$_/ { return $_ '{\"error\":\"slow\",\"code\":\"x\"}'; }"
 } 429, 503);
 

@@ -16,7 +16,7 @@ use NgxQueues::Server;
 
 my $vectors = decode_json(slurp("$NgxQueues::Process::top/t/data/triage.json"));
 my $dir = temp_dir();
-my $server = NgxQueues::Server->new(locations => <<"END");
+my $server = NgxQueues::Server->new(redis => 0, queues => 0, locations => <<"END");
 location ~ /messages\$ { alias $dir/page; }
 location / { return 200 '{"retentionSeconds": 86400}'; }
 END
