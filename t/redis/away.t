@@ -150,9 +150,12 @@ cmp_ok(connections(), '<=', $before + 2, 'connections are as many as before');
 $from = length $s->error_log;
 $admin = $redis->client;
 
-my $h = $other->park(fresh => 1, waitSeconds => 20);
+# A new queue, since "parked" would mistake the earlier long polls for this one.
 
-$other->parked;
+my $unused = NgxQueues::Queue->new($s, client => $c);
+my $h = $unused->park(fresh => 1, waitSeconds => 20);
+
+$unused->parked;
 is($admin->call(qw/CONFIG SET requirepass changed/), 'OK', 'a password');
 $admin->call(qw/CLIENT KILL TYPE/, $_) for qw/normal pubsub/;
 wait_for { $c->get($q->path)->{status} == 503 };
