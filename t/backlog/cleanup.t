@@ -32,6 +32,7 @@ my $other = NgxQueues::Server->new(node_of => $server, redis => $redis,
     http => 'queues_backlog_path ' . temp_dir() . '/backlog min_free=1m keep=0;');
 
 sub files { return scalar(() = glob "$dir/o/p/*/*") }
+sub last_stamp { return max(values %{ { tokens($dir) } }) }
 sub released { return $redis->command('ZCARD', "$ROOT:br") }
 sub last_visit { return $redis->command('HGET', "$ROOT:bh", 'seen') }
 
@@ -66,7 +67,12 @@ advance(500, $server);
 ok((wait_for { last_visit() > $release_time + 400_000 }), 'a node looks for due folders');
 is(files(), 3, 'and leaves this one for "keep"');
 
-wait_for { max(values %{ { tokens($dir) } }) > $release_time + 400_000 };
+wait_for { last_stamp() > $release_time + 400_000 };
+
+# The node counts a stamp as written only when Redis has given it the next one.
+my $stamp = last_stamp();
+
+wait_for { last_stamp() > $stamp };
 $redis->kill;
 $redis->start;
 wait_for { $dead->get->{status} == 200 };

@@ -35,6 +35,9 @@ sub survives {
         $site->await_counts(2, 2);
 
         $event->();
+
+        # A worker can lack a connection before its gate has noticed that.
+        $site->await_settings;
         $site->await_open;
         $site->await_counts(2, 2, 'all tickets are registered');
         is(join(' ', @{ $site->gate }{qw/state maxConcurrency/}), 'paused 1', 'the settings');

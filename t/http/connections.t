@@ -50,9 +50,8 @@ sub crowd {
 my $path = $q->path('/messages/receive');
 
 for my $turn (1 .. 3) {
-    my $h = $q->park(fresh => 1, waitSeconds => 20);
+    my $h = $q->park_again(fresh => 1, waitSeconds => 20);
 
-    $q->parked;
     $c->{idle} = [];
 
     my @crowd = crowd(200);

@@ -116,8 +116,7 @@ is($parked->result->{json}{messages}[0]{body}, 'parked',
 
 # a wait whose end comes while Redis is away: 503
 
-$h = $other->park(waitSeconds => 4, fresh => 1);
-$other->parked;
+$h = $other->park_again(waitSeconds => 4, fresh => 1);
 $redis->kill;
 $c->wait_all([$h]);
 unavailable($h->result, 'the end of a wait in an outage');
@@ -199,9 +198,8 @@ is((grep { $_->{receiveCount} != 1 } $q->drain), 0, 'and are not counted');
 for my $flush ('FUNCTION FLUSH', 'SCRIPT FLUSH', 'CLIENT KILL TYPE normal',
                'CLIENT KILL TYPE pubsub', 'CONFIG RESETSTAT')
 {
-    my $h = $echo->park(fresh => 1);
+    my $h = $echo->park_again(fresh => 1);
 
-    $echo->parked;
     like($redis->cli(split ' ', $flush), qr/OK|\d/, $flush);
     returns($flush);
 
@@ -218,8 +216,7 @@ for my $flush ('FUNCTION FLUSH', 'SCRIPT FLUSH', 'CLIENT KILL TYPE normal',
 
 # everything is gone
 
-$h = $echo->park(fresh => 1);
-$echo->parked;
+$h = $echo->park_again(fresh => 1);
 like($redis->cli('FLUSHALL'), qr/OK/, 'FLUSHALL');
 is($c->get($queues)->{body}, '{"queues":[],"nextPageToken":null}', 'nothing');
 is($echo->post('/messages', { body => 'x' })->{status}, 404, 'no queue');

@@ -200,7 +200,7 @@ sub park {
 
 # waits until a receive waits for this queue in so many workers. One that waited
 # earlier, and has gone since, is taken for it: where that matters, take a queue
-# of its own or count calls first
+# of its own or use park_again
 
 sub parked {
     my ($self, $workers) = @_;
@@ -212,6 +212,21 @@ sub parked {
         && $redis->call(qw/PUBSUB SHARDNUMSUB/, $self->root . ':w')->[1]
            >= ($workers || 1)
     } or die "no receive waits\n";
+}
+
+# Starts a long poll on a queue that has had one, and waits for its first call.
+
+sub park_again {
+    my ($self, %body) = @_;
+
+    my $before = $self->calls;
+    my $poll = $self->park(%body);
+
+    wait_for { $self->calls > $before };
+    NgxQueues::Api::stop_monitor($self);
+    $self->parked;
+
+    return $poll;
 }
 
 # A running count of the function calls for this project, without background work.
