@@ -72,7 +72,7 @@ sub primaries { $_[0] }
 sub clock { $_[0]{clock} || die "Redis was started without the option clock\n" }
 sub advance { $_[0]->clock->advance($_[1]) }
 sub load_library { $_[0]->client->load_library("$NgxQueues::Process::top/redis") }
-sub has_library { $_[0]->cli(qw/FUNCTION LIST/) =~ /ngxq_/ }
+sub has_library { scalar($_[0]->cli(qw/FUNCTION LIST/) =~ /ngxq_/) }
 sub is_primary { $_[0]->command('ROLE')->[0] eq 'master' }
 
 sub offset {
