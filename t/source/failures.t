@@ -25,7 +25,7 @@ END
 
 my %files = (
     dies   => $server . 'subtest part => sub { die "the reason\nits details\n" };',
-    fails  => $server . 'fail; done_testing;',
+    fails  => $server . 'is(1, 2, "the check"); done_testing;',
     passes => $server . 'eval { die }; $server->finish; done_testing;',
     blocks => join("\n", 'use NgxQueues::Env "no_redis";', 'use Test::Nginx::Socket "no_plan";',
                    'run_tests(); die "the reason\n";', '__DATA__', '', '=== TEST 1',
@@ -83,11 +83,17 @@ my ($failed) = $report =~ /^== Failed\n(.*)/ms;
 
 is($code, 1, 'the report fails');
 like($report, qr/^== dies\n(?:[^=].*\n)*#.*missing-30/m, 'it repeats the error log');
-is($failed =~ s{\Q$dir\E/| +\(Wstat.*}{}gr, <<'END', 'and ends with the failed files');
+is($failed =~ s{\Q$dir\E/| +\(Wstat.*}{}gr, <<'END', 'and ends with what failed');
 blocks:blocks.t
 # blocks.t died: the reason
+#   Failed test 'No tests run for subtest "part"'
+#   at dies.t line 7.
 dies:dies.t
 # dies.t died: the reason
+#   Failed test 'the check'
+#   at fails.t line 7.
+#          got: '1'
+#     expected: '2'
 fails:fails.t
 lint
 END
