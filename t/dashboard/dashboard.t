@@ -21,10 +21,13 @@ my $secret = 'a webhook secret of the dashboard test';
 
 spurt("$dir/secret", "$secret\n");
 
+# A stored point changes a queue's trend and charts, and a minute can end during any
+# story. So the history is off, and the stories that need one supply its points.
+
 my $p = NgxQueues::Push->new(workers => 2,
     redis => { config => [qw/--maxmemory 1gb/] },
     accept => 'no_aof no_replica_wait few_replicas replica_lag global_keys',
-    http => 'client_max_body_size 16m;'
+    http => 'client_max_body_size 16m; queues_history off;'
             . ' queues_oidc_issuer https://queues.example.com; queues_oidc_key '
             . NgxQueues::Jwt->rsa->private . ';'
             . ' queues_backlog_path %%DIR%%/backlog min_free=0;'
