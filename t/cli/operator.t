@@ -26,8 +26,12 @@ spurt($secret, "a-secret-of-the-sender\n");
 
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my %port = (3000 => $app->port, 8000 => free_port());
+
+# queuectl measures a trend up to nginx's time, if that is later than the last point.
+# Redis's clock is ahead, so that the duration of this file changes no rate.
+
 my $server = NgxQueues::Server->new(
-    redis => { clock => NgxQueues::Clock->new(stopped_at => time) },
+    redis => { clock => NgxQueues::Clock->new(stopped_at => time + 3600) },
     http => inbox_conf() =~ s/:(3000|8000)\b/:$port{$1}/gr . <<"END",
 queues_signature hub github secret_file=$secret;
 queues_queue acme/shop/signed visibility_timeout=1m retry=off;
