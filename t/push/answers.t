@@ -194,12 +194,23 @@ for my $row (@rows) {
     $row->{s}->on($row->{behaviour}, {});
 }
 
-for my $row (@rows) {
+# One process serves all rows. If they all started together, the last ones could
+# time out behind the TLS handshakes of the others.
+
+my @unsent = @rows;
+
+sub start_next_row {
+    my $row = shift @unsent or return;
+
     $row->{ids} = [$row->{s}->send($row->{behaviour}{large} ? @large
                                    : qw/m0 m1 m2/)];
 }
 
+start_next_row() for 1 .. 15;
+
 for my $row (@rows) {
+    start_next_row();
+
     my ($s, $name) = @$row{qw/s name/};
     my $again = join ' ', sort @{ $row->{ids} }[split ' ', $row->{again}];
     my ($first, @later, @m);

@@ -126,8 +126,9 @@ for my $path (qw{resources/overview status}) {
 
 # of many queues: sums take several calls, a list has pages
 
-$q->post('push', { items => [map { { queue => sprintf('z%04d', $_), payload => 1 } }
-                             1 .. 2100] });
+my @items = map { { queue => sprintf('z%04d', $_), payload => 1 } } 1 .. 2100;
+
+$q->post('push', { items => [splice @items, 0, 100] }) while @items;
 $r = $q->get('resources/overview')->{json};
 is("$r->{queues} $r->{partitions} $r->{messages}{total}", '2102 2103 2104',
    'sums over many queues');

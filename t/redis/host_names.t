@@ -112,7 +112,8 @@ subtest 'the name moves while the old server runs' => sub {
     is(connections($new), 0, 'the worker stays');
 
     disconnect($old);
-    ok(wait_for(sub { connections($new) == 2 }), 'after a disconnect, the answer comes first');
+    ok(wait_for(sub { connections($new) == 2 && list_status($server) == 200 }),
+       'after a disconnect, the answer comes first');
     is(problems($server), '', 'which ends the finding');
 
     $system->set('primary.prod.test' => { rcode => 'SERVFAIL' });
