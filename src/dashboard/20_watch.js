@@ -28,6 +28,19 @@ function watch(element, run, failed = () => {}, delay = 0) {
   eyes.observe(element)
 }
 
+/**
+ * Reads again if an action has replaced shown() in the meantime, because the response may be older than that action.
+ * @template T
+ * @param {() => unknown} shown
+ * @param {() => Promise<T>} read
+ * @returns {Promise<T>}
+ */
+async function readLatest(shown, read) {
+  const before = shown()
+  const response = await read()
+  return shown() === before ? response : readLatest(shown, read)
+}
+
 function watchAgain(element) {
   const w = watched.get(element)
   if (w) w.due = 0

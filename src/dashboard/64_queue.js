@@ -70,7 +70,7 @@ async function queuePage(id) {
   changed(queue)
   see(queue)
   messages.load()
-  watch(sections, async () => see(await get(queueAt(queue.queue))), (error) => {
+  watch(sections, async () => see(await readLatest(() => page.queue, () => get(queueAt(queue.queue)))), (error) => {
     if (!error.passing) health.fail(error.status === 404 ? "This queue has been deleted." : inWords(error))
   })
 }

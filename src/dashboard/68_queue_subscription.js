@@ -24,7 +24,8 @@ function subscriptionCard(page, onChange) {
 
   async function load() {
     const query = new URLSearchParams({ queue: page.queue.queue })
-    draw((await get(`/subscriptions?${query}`)).subscriptions[0] ?? null)
+    const { subscriptions } = await readLatest(() => is, () => get(`/subscriptions?${query}`))
+    draw(subscriptions[0] ?? null)
   }
 
   const unsubscribed = () => h("div", { class: "empty" },

@@ -44,7 +44,8 @@ async function logPage(name) {
   }
   page.changed(log)
   for (const part of [messages, dead, partitions]) part.load()
-  watch(moving, async () => see(await oneLog(name), await groupsOf(name)), toldIn(overview, "log"))
+  const read = async () => [await oneLog(name), await groupsOf(name)]
+  watch(moving, async () => see(...await readLatest(() => page.log, read)), toldIn(overview, "log"))
 }
 
 const oneLog = (name, partitions = 1) =>

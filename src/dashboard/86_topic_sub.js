@@ -39,7 +39,7 @@ async function subPage(id) {
   see(first)
   show(id, head, h("div", { class: "stack" }, overview, charts,
     h("div", { class: "halves" }, h("div", {}, delivery, messages), h("div", { class: "stack" }, settings, snapshots))))
-  watch(overview, async () => see(await read()), toldIn(overview, "subscription"))
+  watch(overview, async () => see(await readLatest(() => page.sub, read)), toldIn(overview, "subscription"))
 }
 
 const samePull = (a, b) => [a, b].every(({ pushConfig }) => !pushConfig.pushEndpoint) || [a, b].every(({ pushConfig }) => pushConfig.pushEndpoint)

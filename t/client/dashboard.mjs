@@ -1,5 +1,5 @@
-// The dashboard in a real Chromium: the stories of t/client/dashboard, one per core (at most four) but
-// for the last one, which takes the store away. Environment: URL, CHROMIUM, MODULES,
+// The dashboard in a real Chromium: the stories of t/client/dashboard, one per core (at most four).
+// The last two change or stop Redis, so they run alone. Environment: URL, CHROMIUM, MODULES,
 // KEY (may all), LIMITED (may little), READER (may look at logs alone), BACKLOG (the queues_backlog_path),
 // WEBHOOK_SECRET, APP_IS_UP (the inbox's application fails until this file exists),
 // ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
@@ -33,6 +33,7 @@ import { kinds, names, prefix, rights } from "./dashboard/rights.mjs"
 import { replay } from "./dashboard/replay.mjs"
 import { sampling } from "./dashboard/sampling.mjs"
 import { sqs } from "./dashboard/sqs.mjs"
+import { staleRefresh } from "./dashboard/stale_refresh.mjs"
 import { targets } from "./dashboard/targets.mjs"
 import { topics, topicsReadable } from "./dashboard/topics.mjs"
 import { attention, binary, expired, selection, triage } from "./dashboard/triage.mjs"
@@ -46,7 +47,7 @@ try {
   const only = process.env.ONLY?.split(",")
   const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, queueRate, sampling, sqs, deduplication, jobKeys, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large, scheduled,
     twoCauses, waiting, allFailed, retriesOnOlderNode, queuePolicy, pause, inFlightLimit, fairGroups, schedules, replay, backlog, history,
-    problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates })
+    problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates, staleRefresh })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: Math.min(4, availableParallelism()) }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

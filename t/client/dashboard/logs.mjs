@@ -2,6 +2,7 @@
 // consumers are somebody else. Both stories have one project: the server's.
 
 import { VIEWS, denied, dialog, inDialog, rejection, within } from "./browser.mjs"
+import { overtakeRefresh } from "./stale_refresh.mjs"
 
 // one message is popped, and what becomes of it told, when pops are not switched off
 
@@ -145,10 +146,11 @@ export async function logs(t) {
   const { options, ...log } = await t.queen("GET", "/resources/queues/shop.orders?limit=1")
   t.is([options.leaseTime, options.retryLimit, options.priority, options.deadLetterQueue, options.dlqAfterMaxRetries, log.namespace, log.task],
     [60, 1, 7, false, false, "shop", "bill"], "what others changed meanwhile stays")
-  await page.getByRole("button", { name: "Edit options" }).click()
-  await dialog(page).getByLabel("Keep dead letters").check()
-  await inDialog(page, "Save").click()
-  await within(page, "Options").getByText("messages are dead-lettered").waitFor()
+  await overtakeRefresh(t, page, /shop\.orders\?limit=1$/, async () => {
+    await page.getByRole("button", { name: "Edit options" }).click()
+    await dialog(page).getByLabel("Keep dead letters").check()
+    await inDialog(page, "Save").click()
+  }, within(page, "Options").getByText("messages are dead-lettered"), "a log's options")
 
   // dead letters are deleted, purged
 
