@@ -25,7 +25,7 @@ END
 
 my %files = (
     dies   => $server . 'subtest part => sub { die "the reason\nits details\n" };',
-    fails  => $server . 'is(1, 2, "the check"); done_testing;',
+    fails  => $server . 'is("1\n2\n3\n4", 2, "the check"); fail "another"; done_testing;',
     passes => $server . 'eval { die }; $server->finish; done_testing;',
     blocks => join("\n", 'use NgxQueues::Env "no_redis";', 'use Test::Nginx::Socket "no_plan";',
                    'run_tests(); die "the reason\n";', '__DATA__', '', '=== TEST 1',
@@ -92,7 +92,9 @@ dies:dies.t
 # dies.t died: the reason
 #   Failed test 'the check'
 #   at fails.t line 7.
-#          got: '1'
+#          got: '1
+# 2
+# 3
 #     expected: '2'
 fails:fails.t
 lint
