@@ -80,7 +80,10 @@ subtest "tickets use Redis's clock" => sub {
     $site->await_counts(2, 2, 'it can go back');
     $redis->clock->set(86_400);
     $site->await_open;
-    wait_for { $redis->command('ZRANGE', "$KEY:leases", 0, 0, 'WITHSCORES')->[1] / 1000
+
+    # The keys expire if maintenance notices the jump before a worker does.
+
+    wait_for { ($redis->command('ZRANGE', "$KEY:leases", 0, 0, 'WITHSCORES')->[1] // 0) / 1000
                > $redis->clock->now };
     $site->await_counts(2, 2, 'and forward');
     ok(!$app->has_connection, 'no slot has expired');

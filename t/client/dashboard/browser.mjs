@@ -208,7 +208,9 @@ export const denied = (scope, permission) => scope.getByText("Permission denied.
 // Runs an action that the server rejects, and returns the server's error message, so that tests do not depend on its wording.
 
 export async function rejection(page, action) {
-  const [response] = await Promise.all([page.waitForResponse((r) => r.status() >= 400), action()])
+  // The page's check for the Pub/Sub API gets an error too.
+  const isRejection = (r) => r.status() >= 400 && !r.url().endsWith("/-:counts")
+  const [response] = await Promise.all([page.waitForResponse(isRejection), action()])
   const { message, error } = await response.json()
   return message ?? error.message ?? error
 }

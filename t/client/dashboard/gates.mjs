@@ -41,6 +41,7 @@ export async function gates(t) {
   await dialog(page).getByLabel("Max concurrency").fill("3")
   await inDialog(page, "Save").click()
   await t.said(page, /Limits saved/)
+  await row.getByRole("cell", { name: "3", exact: true }).waitFor()
   t.is(await row.locator("td.n").allTextContents(), ["0", "1", "3", "no limit", "1"], "only the changed limit is saved")
   await row.getByText("Full").waitFor()
   await checkViews("table")
