@@ -249,6 +249,22 @@ subtest 'trends' => sub {
     like(listed('signed'), qr/^Old backlog/, 'unlike another queue');
 };
 
+subtest "a point's age counts up to nginx's time" => sub {
+    my $behind = NgxQueues::Server->new(
+        redis => { clock => NgxQueues::Clock->new(stopped_at => time - 3600) });
+    my $queue = NgxQueues::Queue->new($behind, project => 'acme/shop');
+
+    for (1 .. 2) {
+        $queue->send(('job') x 10);
+        next_minute($behind, $queue);
+    }
+
+    like(NgxQueues::Cli->new(server => $behind, project => 'acme/shop')
+             ->run(qw/queues get/, $queue->name)->{out},
+         qr/^Backlog +20 messages, no recent history/m, 'old points give no trend');
+    $behind->finish;
+};
+
 subtest 'expired messages' => sub {
     my $brief = new_queue('brief', retentionSeconds => 60);
 
