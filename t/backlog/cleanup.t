@@ -69,7 +69,7 @@ is(files(), 3, 'and leaves this one for "keep"');
 
 wait_for { last_stamp() > $release_time + 400_000 };
 
-# The node counts a stamp as written only when Redis has given it the next one.
+# The node counts a timestamp as written only when Redis has given it the next one.
 my $stamp = last_stamp();
 
 wait_for { last_stamp() > $stamp };

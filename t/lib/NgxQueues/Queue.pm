@@ -214,7 +214,7 @@ sub parked {
     } or die "no receive waits\n";
 }
 
-# Starts a long poll on a queue that has had one, and waits for its first call.
+# Starts a long poll on a queue that has had one, and waits for its first Redis call.
 
 sub park_again {
     my ($self, %body) = @_;

@@ -56,7 +56,7 @@ use NgxQueues::Wait;
 my $owner = $$;
 my @servers;
 
-# An upload that times out is no failure: it is repeated with a longer limit.
+# An upload that times out is not a failure: the worker retries it with a longer limit.
 
 my $no_connection = qr/no connection for (?:commands|discovery): (?!.*upload timed out)/;
 my $redis_failure = qr/$no_connection|could not (?:discover|be resolved)/;
@@ -131,7 +131,7 @@ sub wait_for_redis {
                     . "that, set wait_for_redis => 0\n";
     }
 
-    # That line covers only one shard of a cluster, and higher log levels omit it.
+    # "commands is ready" covers only one shard, and higher log levels omit it.
     # Redis is asked only at the first start: later, the test may have cut it off.
 
     if ($redis && !$offset && (!$logs_connections || $redis->can('ranges'))) {
