@@ -11,6 +11,7 @@ use Errno 'EIO';
 use File::Path qw/make_path remove_tree/;
 use Test::More;
 
+use NgxQueues::Backlog 'tokens';
 use NgxQueues::Cli;
 use NgxQueues::Disk;
 use NgxQueues::Findings 'findings';
@@ -235,6 +236,7 @@ subtest 'lost records of live messages' => sub {
 subtest 'an emptied Redis' => sub {
     my $node = NgxQueues::Server->new(node_of => $server,
                                       http => "queues_backlog_path $dir;");
+    my %old_tokens = tokens($dir);
 
     $_->command('FLUSHALL') for $redis->can('primaries') ? $redis->primaries : $redis;
 
@@ -248,6 +250,11 @@ subtest 'an emptied Redis' => sub {
 
     ok(wait_for(sub { finding($node) =~ /has 3 folders with 24\.0 KiB that Redis/ }),
        'which is a finding');
+
+    # A removal gets 503 if the node replaces its token at the same time.
+
+    wait_for { my %tokens = tokens($dir); grep { !exists $old_tokens{$_} } keys %tokens } 60;
+
     like(backlog($server, qw/check --remove/), qr/\A2 .*pass --yes/s,
          'removal needs confirmation');
     like(backlog($server, qw/check --remove --yes/),
