@@ -18,8 +18,11 @@ my %endings = (
     'no last chunk' => { chunked => [], last => 0, end => 'hang' },
     'a short body, then silence' => { length => 100, end => 'hang' },
     'a short body, then the end' => { length => 100, end => 'close' },
+
+    # proxy_pass parses nothing until it has as many bytes as a last chunk.
     'an invalid chunk' =>
-        { raw_head => "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" },
+        { raw_head => "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n",
+          body => 'not a chunk' },
     'invalid gzip' => { headers => ['Content-Encoding' => 'gzip'] },
 );
 my $app = NgxQueues::Endpoint->new(plain => 1);
@@ -54,6 +57,9 @@ for my $name (sort keys %hooks) {
 ok((wait_for { $gone->get->{state} eq 'paused' && $gone->last_error } 30),
    'pauseOn applies if the body times out');
 is($gone->last_error, 'http 410', '... and the status is recorded');
+
+like($p->server->error_log, qr/upstream sent invalid chunked response/,
+     'the invalid chunk has ended its response');
 
 my $unended = qr/returned 200, but did not end the response within "timeoutSeconds" \([35]\)/;
 my @warned = $p->server->error_log =~ /\[warn\].* subscription "(\w+)" of "\S+": its endpoint $unended/g;
