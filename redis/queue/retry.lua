@@ -69,7 +69,7 @@ local function plan_retry(queue, lease, id, field, count, ends, now)
     local is_last = queue.mrc > 0 and count >= queue.mrc
     local start = (lease.has_failed or lease.is_unattempted) and now or ends
     local due = (is_last or lease.is_unattempted) and ends
-                or ends + RetryPolicy.delay(lease.delays, count)
+                or RetryPolicy.due_time(lease.delays, count, ends)
 
     if is_last and lease.has_failed and lease.on_final
            and Dead.dead_letter_queue(queue)

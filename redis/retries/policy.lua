@@ -12,21 +12,27 @@
 local RetryPolicy = ...
 local Lib, Settings = require('lib.lib'), require('queue.settings')
 local Keys, TokenField = require('queue.keys'), require('queue.token_field')
-local floor, min, random = math.floor, math.min, math.random
+local ceil, floor, min, random = math.ceil, math.floor, math.min, math.random
 
 RetryPolicy.EARLY = 1           -- ms
 
-local JITTER = 0.2
+local JITTER = 200              -- ms per second of delay, in either direction
+local GRID = 100                -- ms
 
 
--- The ms between a message's attempt with this number and the next.
-function RetryPolicy.delay(delays, count)
-    if not delays or count == 0 then
-        return 0
+-- When a message's next attempt is due, if that with this number ends at a time.  It is a
+-- multiple of GRID within the jitter, so that retries share their wake-ups.
+function RetryPolicy.due_time(delays, count, ends)
+    local seconds = delays and count > 0 and delays[min(count, #delays)] or 0
+
+    if seconds == 0 then
+        return ends
     end
 
-    return floor(delays[min(count, #delays)] * 1000
-                 * (1 + JITTER * (2 * random() - 1)))
+    local first = ceil((ends + seconds * (1000 - JITTER)) / GRID)
+    local last = floor((ends + seconds * (1000 + JITTER)) / GRID)
+
+    return (first + random(0, last - first)) * GRID
 end
 
 
@@ -38,7 +44,7 @@ function RetryPolicy.apply(queue, delays, id, field, count, ends)
         return field, ends
     end
 
-    local due = ends + RetryPolicy.delay(delays, count)
+    local due = RetryPolicy.due_time(delays, count, ends)
 
     if queue.mrc > 0 and Lib.sent(id) + queue.ret <= due then
         return TokenField.with_final(field), ends
