@@ -53,7 +53,7 @@ function Receipt.groups_of_call(args, width)
         local q, gen, text = args[i], args[i + 1], args[i + width - 1]
         local ids, n = Receipt.ids_of(text)
 
-        if n == 0 or concat(ids, ' ') ~= text then
+        if n == 0 or Lib.join(ids, ' ') ~= text then
             return
         end
 
@@ -121,18 +121,26 @@ function Receipt.check_runs(root, runs)
 end
 
 
--- Updates the record of a standard queue's message for a lease, whose visibility
--- timeout ends at a time.  Returns the message's deadline and token field.
-local function update_record(queue, lease, id, record, ends, now)
-    local token, count, first, last = match(record, '^([^:]*):(%d+):(%d+):(%d+)$')
-    local delivery = { token = token, count = tonumber(count), first = first }
+-- Applies a lease to the record of a standard queue's message.  Returns its deadline, the
+-- new record if that changes, and the new token field if that does.
+local function apply_lease(queue, lease, id, record, now)
+    local colon = find(record, ':', 1, true)
+    local count, first, last = match(record, '^:(%d+):(%d+):(%d+)$', colon)
+    local delivery = { token = sub(record, 1, colon - 1), count = count + 0, first = first }
+    local ends = min(now + Retry.delay_of(queue, lease, delivery.count),
+                     last + (lease.hold or Limits.HOLD))
+
+    if delivery.token == lease.token and not Retry.changes_records(lease) then
+        -- Backdating the receive makes Limits.HOLD block any later extension.
+        return ends, lease.final and match(record, '^.*:') .. Lib.text(ends - Limits.HOLD)
+    end
+
     local deadline = Retry.apply(queue, lease, id, delivery, ends, now)
 
-    call('ZCARD', queue.f)                  -- a key of a wrong type fails here
-    call('HSET', queue.d, id,
-         concat({ delivery.token, delivery.count, delivery.first, last }, ':'))
-
-    return deadline, delivery.token
+    return deadline,
+           delivery.token .. ':' .. Lib.text(delivery.count) .. ':' .. delivery.first
+           .. ':' .. last,
+           delivery.token
 end
 
 
@@ -154,7 +162,8 @@ end
 local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
     local states = call('HMGET', p.d, unpack(ids))
     local old = p.waits and call('ZMSCORE', p.f, unpack(ids))
-    local moves, first, earlier, waits = {}, nil, false, nil
+    local moves, records = Lib.new_list(2 * #ids), Lib.new_list(2 * #ids)
+    local first, earlier, waits = nil, false, nil
     local ids_by_state = limit and { running = {}, waiting = {}, due = {} }
 
     for i, id in ipairs(ids) do
@@ -163,23 +172,16 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
         if TokenField.record_has_token(state, g.token) and not seen[id]
             and not (cutoff and Lib.sent(id) <= cutoff and not Expiry.is_suspended(p))
         then
-            local count, last = match(state, '^[^:]*:(%d+):%d+:(%d+)$')
-            local moment = min(now + Retry.delay_of(p, g, tonumber(count)),
-                               last + (g.hold or Limits.HOLD))
+            local moment, record, field = apply_lease(p, g, id, state, now)
+            local score = field and Waits.score(field, moment, now)
 
-            -- Backdating the receive makes Limits.HOLD block any later extension.
-            if g.final then
-                call('ZCARD', p.f)          -- a key of a wrong type fails here
-                call('HSET', p.d, id,
-                     match(state, '^.*:') .. Lib.text(moment - Limits.HOLD))
+            if record then
+                Lib.append_pair(records, id, record)
             end
 
-            local has_details, field, score = find(state, '!', 1, true), nil, nil
-
-            if has_details or Retry.changes_records(g) then
-                moment, field = update_record(p, g, id, state, moment, now)
-                waits, score = waits or Waits.change(), Waits.score(field, moment, now)
-                Waits.note(waits, id, score, has_details)
+            if field then
+                waits = waits or Waits.change()
+                Waits.note(waits, id, score, find(state, '!', 1, true))
             end
 
             if limit then
@@ -198,8 +200,9 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
 
     earlier = earlier and not Waiters.look_before(p.f, first)
 
-    if moves[1] then
+    if moves[1] then                        -- a key of a wrong type fails at the first
         call('ZADD', p.f, 'XX', unpack(moves))
+        Lib.call_with('HSET', p.d, records)
     end
 
     if waits then
@@ -228,9 +231,10 @@ end
 local function move_standard(p, h, run, now, out, cutoff, limit)
     local ids, singles, first, earlier = {}, {}, nil, false
     local seen = {}                         -- a second mention is over
+    local unbatched                         -- the last token that has no batch
 
     for _, g in ipairs(run) do
-        local record = h[4] ~= '0' and call('HGET', p.e, g.token)
+        local record = h[4] ~= '0' and g.token ~= unbatched and call('HGET', p.e, g.token)
         local received, batch = match(record or '', '^(%d+) (.*)$')
 
         if record
@@ -259,6 +263,8 @@ local function move_standard(p, h, run, now, out, cutoff, limit)
             end
 
         else
+            unbatched = g.token
+
             for k, id in ipairs(g.ids) do
                 ids[#ids + 1] = id
                 singles[#ids] = { group = g, place = g.at + k }
