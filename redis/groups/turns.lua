@@ -17,7 +17,7 @@
 local Turns = ...
 local Lib, Groups = require('lib.lib'), require('groups.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
-local Limits, ReceiveDue = require('queue.limits'), require('queue.receive_due')
+local Limits, Selection = require('queue.limits'), require('queue.selection')
 local Parking = require('groups.parking')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local ceil, floor, min, random = math.ceil, math.floor, math.min, math.random
@@ -48,10 +48,10 @@ end
 local function waiting_ids(queue, receive, group, count)
     local key, score, skipped = queue[Key.delays], '-' .. group, receive.seen[group]
 
-    if receive.is_probe and not skipped then
+    if receive.claim.is_probe and not skipped then
         local size = call('ZCOUNT', key, score, score)
         local rank = size > 0 and call('ZCOUNT', key, '-inf', '(' .. score)
-                                  + receive.token % size
+                                  + receive.claim.token % size
 
         return rank and call('ZRANGE', key, rank, rank) or {}, size > 1
     end
@@ -66,17 +66,13 @@ local function waiting_ids(queue, receive, group, count)
 end
 
 
--- Selects a message, and gives it a slot if its group's slots are counted.  Messages
--- of the plain stream hold none, because their acks would not free it.
-local function select_in_group(queue, receive, group, id, record)
-    local is_selected = ReceiveDue.select_message(queue, receive, id, record)
-
-    if is_selected and receive.held[group] and string.byte(id) == DELAYED then
+-- Gives a selected message a slot, if its group's slots are counted.  Messages of the
+-- plain stream hold none, because their acks would not free it.
+local function give_slot(receive, group, id)
+    if receive.held[group] and string.byte(id) == DELAYED then
         receive.held[group] = receive.held[group] + 1
         append_pair(receive.slots, id, group)
     end
-
-    return is_selected
 end
 
 
@@ -85,8 +81,8 @@ local function serve_waiting(queue, receive, group, count)
     local ids, has_more = waiting_ids(queue, receive, group, count)
 
     for index = 1, #ids do
-        if select_in_group(queue, receive, group, ids[index]) then
-            receive.undelayed[#receive.undelayed + 1] = ids[index]
+        if Selection.take_delayed(queue, receive, ids[index]) then
+            give_slot(receive, group, ids[index])
         end
     end
 
@@ -96,18 +92,32 @@ local function serve_waiting(queue, receive, group, count)
 end
 
 
--- The same for messages without a group: delayed ones that are due, then the plain
--- stream.
-local function serve_ungrouped(queue, state, receive, count)
-    local rest = receive.wanted - count
+-- The same for messages without a group.  The delayed and keyed ones have lost their due
+-- times, so they are merged with the new ones by their send times.
+local function serve_ungrouped(queue, receive, count)
+    local ids, has_more = waiting_ids(queue, receive, NONE, count)
+    local rest, taken = receive.wanted - count, 0
 
-    if serve_waiting(queue, receive, NONE, count) then
-        receive.are_waiting = true
-        return true
+    while receive.wanted > rest and (taken < #ids or not has_more) do
+        local id = ids[taken + 1]
+        local new_id = not (id and receive.claim.is_probe)
+                       and Selection.next_new(queue, receive, receive.wanted - rest)
+
+        if id and not (new_id and Lib.sent(new_id) < Lib.sent(id)) then
+            Selection.take_delayed(queue, receive, id)
+            taken = taken + 1
+
+        elseif new_id then
+            Selection.take_new(queue, receive)
+        else
+            break
+        end
     end
 
-    return receive.wanted == rest
-           or ReceiveDue.select_new(queue, state, receive, receive.wanted - rest)
+    receive.seen[NONE] = (receive.seen[NONE] or 0) + taken
+    receive.are_waiting = receive.are_waiting or has_more
+
+    return has_more or receive.wanted == rest
 end
 
 
@@ -142,7 +152,7 @@ local function serve_parked(queue, receive, group, count)
 
     receive.parked[group] = ids
 
-    if receive.new_only or first > last then
+    if receive.claim.new_only or first > last then
         receive.is_unfinished = receive.is_unfinished or first > #ids and ids.has_more
 
         return first <= #ids or ids.has_more
@@ -150,7 +160,9 @@ local function serve_parked(queue, receive, group, count)
 
     for index, record in ipairs(call('HMGET', queue[Key.deliveries],
                                      unpack(ids, first, last))) do
-        select_in_group(queue, receive, group, ids[first + index - 1], record)
+        if Selection.take_due(queue, receive, ids[first + index - 1], record) then
+            give_slot(receive, group, ids[first + index - 1])
+        end
     end
 
     ids.taken = last
@@ -162,7 +174,7 @@ end
 -- Gives a group a turn for up to count messages.  Retries get half, and whatever the
 -- first attempts leave.  held is its number of slots, if they are counted.  Returns
 -- whether it keeps its turn, as group 0 always does, because no send gives it one.
-local function serve_group(queue, state, receive, group, count, held)
+local function serve_group(queue, receive, group, count, held)
     if held and held >= receive.group_limit then
         return false
     end
@@ -179,7 +191,7 @@ local function serve_group(queue, state, receive, group, count, held)
     end
 
     if group == NONE then
-        has_more = serve_ungrouped(queue, state, receive, receive.wanted - rest)
+        has_more = serve_ungrouped(queue, receive, receive.wanted - rest)
     else
         has_more = serve_waiting(queue, receive, group, receive.wanted - rest)
         receive.are_waiting = receive.are_waiting or has_more
@@ -190,7 +202,8 @@ local function serve_group(queue, state, receive, group, count, held)
     end
 
     if group == NONE then
-        receive.is_ungrouped_empty = not (has_more or has_retries and not receive.new_only)
+        receive.is_ungrouped_empty = not (has_more
+                                          or has_retries and not receive.claim.new_only)
 
         return true
     end
@@ -229,7 +242,7 @@ end
 
 -- Gives each group its share, and moves it to the back.  Returns how many turns
 -- gave nothing.
-local function serve_round(queue, state, receive, groups)
+local function serve_round(queue, receive, groups)
     local counts = receive.group_limit > 0
                    and call('HMGET', queue[Key.slots], unpack(groups))
     local kept, removed, empty = new_list(2 * #groups), {}, 0
@@ -241,7 +254,7 @@ local function serve_round(queue, state, receive, groups)
         if wanted == 0 then
             receive.are_waiting = receive.are_waiting or group ~= NONE
 
-        elseif serve_group(queue, state, receive, group, share,
+        elseif serve_group(queue, receive, group, share,
                            counts and group ~= NONE
                            and (receive.held[group] or tonumber(counts[index]) or 0))
         then
@@ -261,7 +274,7 @@ local function serve_round(queue, state, receive, groups)
 end
 
 
-local function serve_groups(queue, state, receive)
+local function serve_groups(queue, receive)
     local empty = 0
 
     while receive.wanted > 0 do
@@ -273,11 +286,11 @@ local function serve_groups(queue, state, receive)
             break
         end
 
-        empty = empty + serve_round(queue, state, receive, groups)
+        empty = empty + serve_round(queue, receive, groups)
     end
 
     if receive.wanted > 0 and not receive.is_ungrouped_empty then
-        serve_group(queue, state, receive, NONE, receive.wanted)
+        serve_group(queue, receive, NONE, receive.wanted)
     end
 end
 
@@ -292,29 +305,30 @@ local function serve_chosen(queue, receive, id)
     receive.held[group] = slots and not slots[2] and (tonumber(slots[1]) or 0)
 
     if record and not (receive.held[group] and receive.held[group] >= receive.group_limit)
+        and Selection.take_due(queue, receive, id, record)
     then
-        select_in_group(queue, receive, group, id, record)
+        give_slot(receive, group, id)
     end
 end
 
 
 -- Moves what is due into its groups.  Maintenance continues with the retries, so
 -- that one group's many do not keep the others from their turns.
-local function admit_due(queue, receive, due)
+local function admit_due(queue, receive)
     local now, limit = receive.now, receive.group_limit
 
-    receive.has_parked = due.has_parked
-
-    if due.delay and due.delay <= now then
+    if receive.first_delay and receive.first_delay <= now then
         receive.may_find_more = Groups.admit_delayed(queue, limit, now, ADMITTED)
+        receive.has_stale_times = true
     end
 
-    if due.single and due.single <= now then
+    if receive.first_deadline and receive.first_deadline <= now then
         local has_more = Parking.park(queue, limit, now, PARKED)
 
         receive.has_parked, receive.may_find_more = true, receive.may_find_more or has_more
+        receive.has_stale_times = true
 
-        if has_more or due.batch and due.batch <= now then
+        if has_more or receive.batch_deadline and receive.batch_deadline <= now then
             Keys.due(queue, now)
         end
     end
@@ -325,23 +339,22 @@ end
 -- to have more, receive.has_parked if there may be parked retries,
 -- receive.may_find_more if due messages have yet to join their groups, and
 -- receive.is_unfinished if it stopped early.
-function Turns.select(queue, state, receive, due)
-    local wanted = receive.wanted
-
+function Turns.select(queue, receive)
     receive.turn = tonumber(call('HGET', queue.hot, 'tn')) or 0
 
-    admit_due(queue, receive, due)
+    admit_due(queue, receive)
 
-    receive.group_limit = effective_limit(queue, state, receive.group_limit)
+    receive.group_limit = effective_limit(queue, receive.state, receive.group_limit)
     receive.seen, receive.parked = {}, receive.has_parked and {}
-    receive.undelayed, receive.slots, receive.held = new_list(wanted), {}, {}
-    receive.deliveries, receive.deadlines = new_list(2 * wanted), new_list(2 * wanted)
+    receive.slots, receive.held = {}, {}
 
-    if receive.only then
-        serve_chosen(queue, receive, receive.only[Key.deadlines][1])
+    if receive.claim.chosen then
+        serve_chosen(queue, receive, receive.claim.chosen)
     else
-        serve_groups(queue, state, receive)
+        serve_groups(queue, receive)
     end
+
+    append_pair(receive.changes, 'tn', Lib.text(receive.turn))
 end
 
 
@@ -360,9 +373,9 @@ end
 
 
 -- Whether messages or retries still wait in groups after a receive.
-function Turns.are_waiting(queue, receive, due)
+function Turns.are_waiting(queue, receive)
     if receive.are_waiting or Groups.next_waiting(queue, '-inf')
-        or (receive.has_parked or due.has_parked) and Groups.next_parked(queue, '-inf')
+        or receive.has_parked and Groups.next_parked(queue, '-inf')
     then
         return true
     end

@@ -13,9 +13,9 @@ local Subscription = require('push.subscription')
 local AckStandard, Keys = require('queue.ack_standard'), require('queue.keys')
 local Receipt, Settings = require('queue.receipt'), require('queue.settings')
 local ReceiveNew, Reply = require('queue.receive_new'), require('queue.reply')
+local Lease = require('queue.lease')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local try, find, min = redis.pcall, string.find, math.min
-local text_of_now = Lib.cached_text()
 
 -- Positions in the arguments of push_done.
 local ID, WORKER, FENCE, VERSION, NEW_TOKENS = 1, 2, 3, 4, 5
@@ -92,7 +92,7 @@ local function claim_batches(subscription, queue, state, tokens, count, now, out
         claims[index] = { max = size, token = tokens[index], wait = 1 }
     end
 
-    local replies = ReceiveNew.receive_new(queue, state, claims, now)
+    local replies = ReceiveNew.receive(queue, state, claims, now)
 
     if not replies then
         return 0
@@ -120,26 +120,34 @@ end
 
 
 local function claim_singles(subscription, queue, state, tokens, count, now, out)
-    local entries = ReceiveNew.receive_singles(
-        queue, state, tokens, count, Delivery.hidden(queue, subscription), now)
+    local entries = ReceiveNew.select(queue, state, count, nil, now)
 
-    if not entries then
+    if not (entries and entries[1]) then
         return 0
     end
 
-    local time = text_of_now(now) .. ' '
+    local now_text = Lease.open(queue, state, Delivery.hidden(queue, subscription), nil, now)
+    local claimed = 0
 
-    for index = 1, #entries do
+    repeat
+        claimed = claimed + 1
+        Context.work = Context.work + Reply.size_of(entries[claimed][2])
+        Lease.add_first(entries[claimed][1], tokens[claimed])
+    until claimed == #entries or Context.work >= Context.WORK
+
+    ReceiveNew.write(queue, state, entries[claimed][1])
+
+    for index = 1, claimed do
         local entry, at = entries[index], #out + 1
 
         out[at], out[at + 1], out[at + 2], out[at + 3] = 0, CLAIMED, now, queue.vt
         out[at + 4], out[at + 5], out[at + 6] = queue.q, queue.number, 1
         out[at + 7], out[at + 8] = -1, ''
-        out[at + 8] = time .. entry[1] .. ReceiveNew.tell(out, entry[2])
+        out[at + 8] = now_text .. ' ' .. entry[1] .. Reply.add_message(out, entry[2])
         out[at] = #out - at
     end
 
-    return #entries
+    return claimed
 end
 
 

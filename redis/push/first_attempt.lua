@@ -84,6 +84,5 @@ function FirstAttempt.receive_first_attempt(subscription, queue, fields, token,
                                Keys.subscription(queue.root, subscription.k))
     end
 
-    return ReceiveDue.receive_due(queue, State.parse(fields), claim,
-                                  visibility, now)
+    return ReceiveDue.receive_claim(queue, fields, claim, visibility, now)
 end

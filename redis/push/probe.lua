@@ -121,21 +121,21 @@ local function skip_ahead(queue, state, limit, token, now)
 end
 
 
--- Returns claim.only for a standard queue, or nothing.
+-- Returns claim.chosen for a standard queue, or nothing.
 local function pick_message(queue, state, limit, token, now)
     local key = queue[Key.deadlines]
     local may_skip = call('ZCARD', key) < SKIPPED_MAX
     local id = may_skip and skip_ahead(queue, state, SKIP, token, now)
 
     if id then
-        return { [Key.deadlines] = { id } }
+        return id
     end
 
     local delayed = call('ZRANGE', queue[Key.delays], Lib.text(now), '-inf',
                          'BYSCORE', 'REV', 'LIMIT', '0', '1')
 
     if delayed[1] and not Settings.options(state.options).group_limit then
-        return { [Key.delays] = delayed }
+        return delayed[1]
     end
 
     local function count_receives(ids)
@@ -156,9 +156,7 @@ local function pick_message(queue, state, limit, token, now)
              or skip_ahead(queue, state, 1, token, now)
     end
 
-    id = id or least_received(key, due, count_receives, limit, token)
-
-    return id and { [Key.deadlines] = { id } }
+    return id or least_received(key, due, count_receives, limit, token)
 end
 
 
@@ -168,8 +166,8 @@ local function probe_groups(queue, fields, token, visibility, now)
     local first = Lib.first_score(queue[Key.delays])
     local claim = { max = 1, token = token, wait = 0, new_only = true,
                     is_probe = true }
-    local reply = first and first <= now and ReceiveDue.receive_due(
-        queue, State.parse(fields), claim, visibility, now)
+    local reply = first and first <= now
+                  and ReceiveDue.receive_claim(queue, fields, claim, visibility, now)
 
     return reply and reply[Reply.MESSAGES] and reply
 end
@@ -307,10 +305,9 @@ function Probe.receive_probe(subscription, queue, selection, token, visibility,
         return Receive.receive(queue, fields, 1, token, visibility, 1, now)
     end
 
-    claim.only = picked
+    claim.chosen = picked
 
-    return ReceiveDue.receive_due(queue, State.parse(fields), claim,
-                                  visibility, now)
+    return ReceiveDue.receive_claim(queue, fields, claim, visibility, now)
 end
 
 
@@ -327,5 +324,5 @@ function Probe.next_due(queue, now)
         return now
     end
 
-    return ReceiveDue.read_due_times(queue, is_fair).first
+    return ReceiveDue.first_due(queue, is_fair)
 end

@@ -43,7 +43,8 @@
 --     sc              Scheduled messages: queue/delay.lua
 --     rn              The pass of run-now: queue/run_now.lua
 --     wa              The audit of waiting retries: retries/audit.lua
---     ww              The workers that wait for messages: queue/waiters.lua
+--     ov, xs          The order of delivery: queue/merge.lua
+--     ww, wt          The waiting workers and their timer: queue/waiters.lua
 --     rt, rh, rq      The rate limit: queue/rate_limit.lua
 --     gaps            fifo/remove.lua
 --     tn, gs, gr      Fair groups: the last turn, since when messages wait, and

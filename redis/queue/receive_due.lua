@@ -1,291 +1,180 @@
--- The general receive of a standard queue, for one claim: expiry, timed-out and
--- delayed messages, dead letters, the in-flight limit and the empty reply.
+-- The receive of a standard queue in which something may be due.  It expires messages,
+-- splits batches that have timed out, and applies the in-flight limit.  Then
+-- queue/merge.lua or groups/turns.lua selects the messages, and all claims share the
+-- writes.  queue/selection.lua describes the table receive.
 
 local ReceiveDue = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report, Batch = require('lib.report'), require('queue.batch')
-local Dead, Key = require('queue.dead'), require('queue.key')
-local Keys, Limits = require('queue.keys'), require('queue.limits')
-local Message, Entry = require('queue.message'), require('queue.entry')
-local ReceiveNew, Repair = require('queue.receive_new'), require('queue.repair')
-local Reply, Totals = require('queue.reply'), require('queue.totals')
-local Packed, TokenField = require('backlog.packed'), require('queue.token_field')
+local Batch, Dead = require('queue.batch'), require('queue.dead')
+local Entry, Expiry = require('queue.entry'), require('queue.expiry')
+local Key, Keys = require('queue.key'), require('queue.keys')
+local Lease, Limits = require('queue.lease'), require('queue.limits')
+local Merge, Message = require('queue.merge'), require('queue.message')
+local Repair, Reply = require('queue.repair'), require('queue.reply')
+local Selection, Settings = require('queue.selection'), require('queue.settings')
+local State, Totals = require('queue.state'), require('queue.totals')
 local Groups, Turns = require('groups.groups'), require('groups.turns')
-local Retry, Settings = require('queue.retry'), require('queue.settings')
-local State = require('queue.state')
-local RetryPolicy = require('retries.policy')
 local Waits = require('retries.waits')
-local Expiry = require('queue.expiry')
-local append_pair, call, match = Lib.append_pair, redis.call, string.match
-local concat, table_insert, min = table.concat, table.insert, math.min
-local find = string.find
+local append_pair, earlier, call, min = Lib.append_pair, Lib.earlier, redis.call, math.min
 
-local STEP = 50             -- expired messages or dead letters per receive
+local SWEPT = 50            -- expired messages per receive
 local GONE_COST = 4096      -- bytes of work
 
 
--- Returns the first deadline outside batches, and whether parked retries precede it.
-local function first_deadline(queue, is_fair)
+-- Returns the first deadline outside batches, the first end of a delay, and whether
+-- there are parked retries.  In a fair queue, messages that wait in groups do not count.
+local function read_due_times(queue, is_fair)
     local deadline = Lib.first_score(queue[Key.deadlines])
+    local has_parked = is_fair and deadline and Groups.is_parked(deadline)
 
-    if is_fair and deadline and Groups.is_parked(deadline) then
-        return Lib.first_score(queue[Key.deadlines], Groups.UNPARKED), true
+    if has_parked then
+        deadline = Lib.first_score(queue[Key.deadlines], Groups.UNPARKED)
+    end
+
+    return deadline, Lib.first_score(queue[Key.delays], is_fair and '(0'), has_parked
+end
+
+
+-- When the first delay or visibility timeout ends, or nothing.
+function ReceiveDue.first_due(queue, is_fair)
+    return earlier(earlier(read_due_times(queue, is_fair)),
+                   Lib.first_score(queue[Key.batch_deadlines]))
+end
+
+
+local function first_batch_deadline(queue, state)
+    return state.batched ~= 0 and Lib.first_score(queue[Key.batch_deadlines])
+end
+
+
+-- Removes expired messages and splits batches that have timed out.  Afterwards,
+-- state.next_due is the next expiry.
+local function catch_up(queue, state, receive)
+    local now, fields = receive.now, call('HMGET', queue.hot, 'hx', 'ov', 'xs')
+    local has_timed_out = receive.batch_deadline and receive.batch_deadline <= now
+
+    state.next_due, receive.overtaken_at, receive.searched = fields[1] + 0, fields[2],
+                                                             fields[3]
+
+    if now < state.next_due and not has_timed_out then
+        return
+    end
+
+    if now >= state.next_due and not Message.sweep(queue, now, SWEPT) then
+        receive.cutoff, receive.keeps_expired = now - queue.ret, Expiry.applies(queue)
+    end
+
+    if has_timed_out then
+        Batch.explode_ended(queue, receive.now_text, receive.room)
+    end
+
+    fields = call('HMGET', queue.hot, 'hx', 'nb', 'nf')
+    state.next_due, state.batched, state.single = fields[1] + 0, fields[2] + 0, fields[3] + 0
+    receive.batch_deadline = first_batch_deadline(queue, state)
+end
+
+
+-- Lowers receive.room to what the in-flight limit leaves.
+local function apply_limit(queue, state, receive)
+    local deadlines = queue[Key.deadlines]
+    local singles = call('ZCOUNT', deadlines, '(' .. receive.now_text, '+inf')
+    local free = Limits.CAP - state.batched - singles
+
+    if free < receive.room then
+        free = Waits.add_exempt(queue, free, singles, receive.now)
+    end
+
+    state.single = call('ZCARD', deadlines)
+    receive.room, receive.is_full = math.max(0, min(receive.room, free)), free <= 0
+
+    if receive.is_full then
+        Reply.report_full(queue, Limits.CAP)
+    end
+end
+
+
+-- Selects the messages of a claim.  Returns whether it got all that it asked for.
+local function select_claim(queue, receive, claim, select)
+    local room = receive.room
+
+    -- Each of the merged requests is a receive of its own.
+    for number = 1, claim.served and claim.max or 1 do
+        if receive.room == 0 or number > 1 and (receive.wanted > 0 or Context.spent()) then
+            break
+        end
+
+        receive.wanted = claim.served and 1 or min(claim.max, receive.room)
+        select(queue, receive)
+    end
+
+    if claim.served then
+        claim.served = math.max(1, room - receive.room)
+    end
+
+    return room - receive.room == claim.max
+end
+
+
+-- Returns the replies of the first claim, and of the further ones that get messages.
+local function select_claims(queue, receive, claims, select)
+    local replies = { nil }
+
+    for index = 1, #claims do
+        Selection.start_claim(queue, receive, claims[index])
+
+        local is_complete = select_claim(queue, receive, claims[index], select)
+
+        if index == 1 or receive.reply[Reply.MESSAGES] then
+            replies[index] = Selection.finish_claim(receive)
+        end
+
+        if not is_complete or receive.room == 0 or Context.spent() then
+            break
+        end
+    end
+
+    return replies
+end
+
+
+-- Puts the selected messages in flight.  Returns what Lease.write() does.
+local function write_selected(queue, state, receive)
+    local deadline, changes = Lease.write(), receive.changes
+
+    if receive.undelayed then
+        call('ZREM', queue[Key.delays], unpack(receive.undelayed))
+    end
+
+    if receive.slots then
+        Turns.hold_slots(queue, receive)
+    end
+
+    if receive.has_skipped then
+        append_pair(changes, 'sk', Lib.text(receive.cutoff))
+    end
+
+    if state.cursor ~= receive.first_cursor then
+        append_pair(changes, 'cur', state.cursor)
+        append_pair(changes, 'nb', Lib.text(state.batched))
+    end
+
+    if state.single ~= receive.first_single then
+        append_pair(changes, 'nf', Lib.text(state.single))
     end
 
     return deadline
 end
 
 
--- In a fair queue, messages that wait in groups do not count, nor do parked retries.
-function ReceiveDue.read_due_times(queue, is_fair)
-    local single, has_parked = first_deadline(queue, is_fair)
-    local due = { single = single, has_parked = has_parked,
-                  delay = Lib.first_score(queue[Key.delays], is_fair and '(0'),
-                  batch = Lib.first_score(queue[Key.batch_deadlines]) }
-
-    due.first = Lib.earlier(Lib.earlier(due.single, due.delay), due.batch)
-
-    return due
-end
-
-
--- Removes expired messages and splits batches that timed out.  Returns the
--- new state, in which next_due is the next expiry.  Sets receive.cutoff if
--- expired messages remain.
-local function catch_up(queue, state, receive)
-    local expiry = tonumber(call('HGET', queue.hot, 'hx'))
-
-    if receive.now < expiry and state.batched == 0 then
-        state.next_due = expiry
-
-        return state
-    end
-
-    if receive.now >= expiry and not Message.sweep(queue, receive.now, STEP) then
-        receive.cutoff = receive.now - queue.ret
-        receive.keeps_expired = Expiry.applies(queue)
-    end
-
-    if state.batched ~= 0 then
-        Batch.explode_ended(queue, receive.now_text, receive.wanted)
-    end
-
-    return State.parse(call('HMGET', queue.hot, 's', 'cur', 'hx', 'nb', 'nf'))
-end
-
-
--- Returns whether the in-flight limit reduces the receive.
-local function apply_limit(queue, state, receive)
-    if state.batched + state.single + receive.wanted <= Limits.CAP then
-        return false
-    end
-
-    local deadlines, wanted = queue[Key.deadlines], receive.wanted
-    local singles = call('ZCOUNT', deadlines, '(' .. receive.now_text, '+inf')
-    local free = Limits.CAP - state.batched - singles
-
-    if free < wanted then
-        free = Waits.add_exempt(queue, free, singles, receive.now)
-    end
-
-    state.single = call('ZCARD', deadlines)
-    receive.wanted = min(wanted, free)
-
-    if free <= 0 then
-        Reply.report_full(queue, Limits.CAP)
-    end
-
-    return free < wanted
-end
-
-
--- Returns a message's new record and deadline, and the history for its word in the
--- reply.  Without a retry policy, all first deliveries of a receive have the same.
-local function describe_delivery(queue, receive, id, delivery, count, first_receive)
-    if not delivery and receive.first_record then
-        return receive.first_record, receive.first_deadline, ''
-    end
-
-    local history = ':' .. Lib.text(count) .. ':'
-                    .. (count > 1 and first_receive or receive.now_text)
-    local field = TokenField.hand_over(delivery, receive.token)
-    local deadline = receive.deadline + Retry.backoff(queue, count)
-
-    if receive.delays then
-        field, deadline = RetryPolicy.apply(queue, receive.delays, id, field, count,
-                                            deadline)
-    end
-
-    if receive.delays or delivery and find(delivery, '!', 1, true) then
-        receive.waits = receive.waits or Waits.change()
-        Waits.note(receive.waits, id, receive.delays and deadline > receive.deadline
-                                      and -receive.deadline, delivery)
-    end
-
-    if delivery and not queue.sub and TokenField.is_uncounted(delivery) then
-        receive.failures = (receive.failures or 0) + 1
-    end
-
-    local record = field .. history .. ':' .. Context.receive_mark .. receive.now_text
-
-    deadline = Lib.text(deadline)
-
-    if not (delivery or receive.delays) and receive.wanted > 1 then
-        receive.first_record, receive.first_deadline = record, deadline
-    end
-
-    return record, deadline, count > 1 and history or ''
-end
-
-
-local function has_dead_letter_queue(queue, receive)
-    if receive.dead_letter_queue == nil then
-        receive.dead_letter_queue = Dead.dead_letter_queue(queue) or false
-    end
-
-    return receive.dead_letter_queue
-end
-
-
--- Adds a due message to the reply and returns true, unless it is expired,
--- lost or a dead letter.  delivery is the record of its last delivery.
-function ReceiveDue.select_message(queue, receive, id, delivery)
-    local stream, entry_id = Entry.locate(queue, id)
-    local live = not (receive.cutoff and Lib.sent(id) <= receive.cutoff)
-    local count, first_receive
-
-    if delivery then
-        count, first_receive = match(delivery, '^[^:]*:(%d+):(%d+):')
-    end
-
-    count = (count or 0) + 1
-
-    if live and queue.mrc > 0
-        and (count > queue.mrc or delivery and TokenField.is_final(delivery))
-        and has_dead_letter_queue(queue, receive)
-    then
-        table_insert(receive.dead_letters, id)
-        return false
-    end
-
-    local entry = live and call('XRANGE', stream, entry_id, entry_id)[1]
-
-    if not entry then
-        if live then
-            Report.damage('messages of "' .. queue.name .. '" were lost')
-        end
-
-        if live or not receive.keeps_expired then
-            table_insert(receive.gone, id)
-        end
-
-        return false
-    end
-
-    local record, deadline, history = describe_delivery(queue, receive, id, delivery,
-                                                        count, first_receive)
-
-    receive.words[#receive.words + 1] = id .. history
-                                        .. ReceiveNew.tell(receive.reply, entry[2])
-    append_pair(receive.deliveries, id, record)
-    append_pair(receive.deadlines, deadline, id)
-
-    receive.bytes = receive.bytes + #entry[2][2] + #(entry[2][4] or '')
-                    + (Context.has_packed and Packed.expansion(entry[2][2]) or 0)
-    receive.wanted = receive.wanted - 1
-
-    return true
-end
-
-
--- Returns the ids of the next count due messages, and sets receive.has_more_due.
-local function read_page(queue, receive, source, count)
-    local ids = call('ZRANGEBYSCORE', queue[source], '-inf', receive.now_text,
-                     'LIMIT', receive[source] or '0', Lib.text(count + 1))
-
-    receive.has_more_due = ids[count + 1] ~= nil
-    ids[count + 1] = nil
-
-    return ids
-end
-
-
--- Selects from the next count due messages of Key.deadlines or Key.delays, and adds
--- their ids to selected.  Returns whether there may be more.
-local function select_page(queue, receive, source, count, selected)
-    local ids = receive.only and (receive.only[source] or {})
-                or read_page(queue, receive, source, count)
-    local deliveries = source == Key.deadlines and ids[1]
-                       and call('HMGET', queue[Key.deliveries], unpack(ids))
-
-    for index, id in ipairs(ids) do
-        receive[source] = (receive[source] or 0) + 1
-
-        if ReceiveDue.select_message(queue, receive, id,
-                                     deliveries and deliveries[index])
-        then
-            selected[#selected + 1] = id
-        end
-
-        if receive.wanted == 0
-            or (queue.sub and receive.bytes >= Context.pull_bytes)
-        then
-            return false
-        end
-    end
-
-    return receive.has_more_due
-end
-
-
--- Selects due messages without writing, and returns their ids.  It looks further
--- if it meets expired messages or dead letters.
-local function select_due(queue, receive, source)
-    local selected = {}
-
-    if select_page(queue, receive, source, receive.wanted, selected)
-        and (receive.cutoff or queue.mrc > 0)
-    then
-        select_page(queue, receive, source, STEP, selected)
-    end
-
-    return selected
-end
-
-
--- Adds up to count new messages to receive.entries, without writing.  Returns
--- whether there were so many.
-function ReceiveDue.select_new(queue, state, receive, count)
-    local from = '(' .. state.cursor
-
-    if receive.no_new then
-        return false
-    end
-
-    local skips = receive.cutoff and Lib.sent(state.cursor) <= receive.cutoff
-
-    if skips then
-        from = Lib.text(receive.cutoff + 1)
-    end
-
-    local entries = ReceiveNew.entries(queue, from, count,
-                                       Context.pull_bytes - receive.bytes)
-
-    if entries[1] then
-        receive.has_skipped = receive.has_skipped or skips
-        state.cursor, receive.wanted = entries[#entries][1], receive.wanted - #entries
-        receive.entries = receive.entries and Lib.extend(receive.entries, entries)
-                          or entries
-    end
-
-    return #entries == count
-end
-
-
+-- Removes the expired and lost messages that the selection met, and moves its dead letters.
 local function discard(queue, receive)
     local removed = 0
 
-    for _, id in ipairs(receive.gone) do
+    -- If a move fails, the state must still match the messages in flight.
+    Lib.call_with('HSET', queue.hot, receive.changes)
+    receive.changes, receive.has_stale_times = {}, true
+
+    for _, id in ipairs(receive.gone or {}) do
         local stream, entry_id = Entry.locate(queue, id)
 
         removed = removed + Message.drop(queue, stream, { id }, { entry_id })
@@ -293,233 +182,179 @@ local function discard(queue, receive)
 
     Totals.lose(queue, 'ex', removed)
 
-    if receive.dead_letters[1] then
-        Dead.bury(queue, receive.dead_letter_queue, receive.dead_letters,
-                  receive.now)
+    if receive.dead_letters then
+        Dead.bury(queue, receive.dead_letter_queue, receive.dead_letters, receive.now)
     end
 end
 
 
--- Selects timed-out, then delayed, then new messages.
-local function select_in_order(queue, state, receive, due)
-    local now = receive.now
+-- Returns when the next message is due, if that is known, and the new state field t.
+-- deadline is that of the selected messages, if any.
+local function next_due_times(queue, receive, deadline)
+    local is_fair = receive.group_limit
+    local are_waiting = is_fair and Turns.are_waiting(queue, receive)
 
-    if receive.wanted > 0 and due.single and due.single <= now
-        and not receive.new_only
-    then
-        select_due(queue, receive, Key.deadlines)
+    if are_waiting and deadline then
+        return nil, Groups.WAITING
     end
 
-    if receive.wanted > 0 and due.delay and due.delay <= now then
-        receive.undelayed = select_due(queue, receive, Key.delays)
-    end
+    local due
 
-    if receive.wanted > 0 then
-        ReceiveDue.select_new(queue, state, receive, receive.wanted)
-    end
-end
-
-
-local function take(queue, state, receive, due)
-    if receive.group_limit and receive.wanted > 0 then
-        Turns.select(queue, state, receive, due)
+    if is_fair then
+        due = earlier(receive.first_deadline, receive.first_delay)
     else
-        select_in_order(queue, state, receive, due)
+        due = Merge.close(receive)
     end
 
-    local undelayed, entries = receive.undelayed, receive.entries
-
-    if receive.dead_letters[1] then
-        Dead.can_move(queue, receive.dead_letter_queue)
+    if receive.has_stale_times then
+        due = earlier(read_due_times(queue, is_fair))
     end
 
-    if receive.deliveries[1] or receive.dead_letters[1] then
-        call('HLEN', queue[Key.batches])    -- a wrong type fails here
-    end
+    due = earlier(earlier(due, receive.batch_deadline), deadline)
 
-    if receive.deliveries[1] then
-        call('HSET', queue[Key.deliveries], unpack(receive.deliveries))
-        call('ZADD', queue[Key.deadlines], unpack(receive.deadlines))
-    end
-
-    if receive.waits then
-        Waits.add(queue, receive.waits.added)
-        Waits.remove(queue, receive.waits.removed)
-    end
-
-    if receive.has_skipped and receive.keeps_expired then
-        call('HSET', queue.hot, 'sk', Lib.text(receive.cutoff))
-    end
-
-    if receive.failures then
-        Totals.add_failures(queue, receive.failures)
-    end
-
-    if undelayed and undelayed[1] then
-        call('ZREM', queue[Key.delays], unpack(undelayed))
-        state.single = state.single + #undelayed
-    end
-
-    if receive.slots then
-        Turns.hold_slots(queue, receive)
-    end
-
-    discard(queue, receive)
-    Context.work = Context.work + receive.bytes
-
-    if entries then
-        local ids, words = ReceiveNew.deliver(receive.reply, entries, 1,
-                                              #entries)
-        local lease = { token = receive.token, count = #entries, ids = ids }
-
-        receive.new_deadline = ReceiveNew.lease(
-            queue, state, { lease }, receive.now_text,
-            receive.deadline + Retry.backoff(queue, 1), receive.delays)
-        table_insert(receive.words, words)
-    end
+    return due, are_waiting and Groups.WAITING or earlier(receive.state.next_due, due)
 end
 
 
 -- With nothing to receive and nothing in flight, a message left in a stream
 -- has lost its index.  Returns whether there was one.
-local function repair(queue, receive, due)
-    return receive.wanted > 0
-           and not (receive.dead_letters[1] or due.single or due.batch
-                    or due.has_parked or receive.has_parked
-                    or receive.cutoff or queue.is_y or Context.repaired)
+local function repair(queue, receive)
+    return not (receive.is_full or receive.first_deadline or receive.batch_deadline
+                or receive.has_parked or receive.cutoff or queue.is_y or Context.repaired)
            and Repair.repair_standard(queue, receive.now)
 end
 
 
--- When an empty receive is worth repeating, or nothing.
-local function retry_time(queue, receive, due, is_full)
-    -- A subscription's dead letters may have been published to itself.
-    if receive.dead_letters[1] and queue.sub or receive.is_unfinished then
-        return receive.now
-    end
-
-    if is_full then
-        local after = '(' .. receive.now_text
-
-        return Lib.earlier(Lib.first_score(queue[Key.deadlines], after),
-                           Lib.first_score(queue[Key.batch_deadlines], after))
-    end
-
-    return due.first
-end
-
-
--- Updates due, and returns the state field t.
-local function next_due_time(queue, state, receive, due)
-    local are_waiting = receive.group_limit and Turns.are_waiting(queue, receive, due)
-
-    if are_waiting and receive.words[2] then
-        return Groups.WAITING
-    end
-
-    -- The next receive will come this way again anyway.
-    if receive.has_more_due and receive.wanted == 0 and not receive.entries then
-        return min(state.next_due, due.first, receive.now)
-    end
-
-    if receive.gone[1] or receive.dead_letters[1]
-        or due.delay and due.delay <= receive.now
-    then
-        due.first = ReceiveDue.read_due_times(queue, receive.group_limit).first
-
-    elseif receive.deliveries[1] or receive.has_parked then     -- no delay has changed
-        due.first = Lib.earlier(Lib.earlier(due.delay, due.batch),
-                                (first_deadline(queue, receive.group_limit)))
-    end
-
-    due.first = Lib.earlier(due.first, receive.new_deadline)
-
-    return are_waiting and Groups.WAITING or Lib.earlier(state.next_due, due.first)
-end
-
-
-local function receive_again(queue, claim, visibility, now)
-    local current, fields = State.reread(queue)
-
-    claim.no_new = false
-
-    return ReceiveDue.receive_due(current, State.parse(fields), claim, visibility,
-                                  now)
-end
-
-
--- claim.new_only skips timed-out messages.  claim.only restricts the due
--- messages to lists of ids under Key.deadlines and Key.delays.  claim.no_new:
--- the caller has just found that there are no new messages.  claim.is_probe: see
--- groups/turns.lua.
-function ReceiveDue.receive_due(queue, state, claim, visibility, now)
-    local reply, stored_due = Reply.new(queue, claim), state.next_due
-    local now_text = Lib.text(now)
-    local receive = {
-        now = now, now_text = now_text, deadline = now + visibility * 1000,
-        token = claim.token, wanted = claim.max, bytes = 0,
-        reply = reply, words = { now_text }, new_only = claim.new_only,
-        only = claim.only, no_new = claim.no_new, delays = claim.delays,
-        deliveries = {}, deadlines = {}, gone = {}, dead_letters = {}
-    }
-
-    if state.options then
-        receive.group_limit = Settings.options(state.options).group_limit
-        receive.is_probe = claim.is_probe
-    end
-
-    if now >= stored_due then
-        state = catch_up(queue, state, receive)
-    end
-
-    local due = ReceiveDue.read_due_times(queue, receive.group_limit)
-    local is_full = apply_limit(queue, state, receive)
-
-    take(queue, state, receive, due)
-    reply[Reply.WORDS] = concat(receive.words, ' ')
-
-    local next_due = next_due_time(queue, state, receive, due)
-    local turn_field = receive.turn and { 'tn', Lib.text(receive.turn) } or {}
-
-    if receive.words[2] then
-        if queue.mrc > 0 or receive.delays then
-            Keys.due(queue, min(receive.deadline, receive.new_deadline or math.huge))
-        end
-
-        call('HSET', queue.hot, 't', Lib.text(next_due), 'cur', state.cursor,
-             'nb', Lib.text(state.batched), 'nf', Lib.text(state.single),
-             unpack(turn_field))
-
-        return reply
-    end
-
-    Lib.call_with('HSET', queue.hot, turn_field)
-
-    if (now >= stored_due or state.batched > 0)
-        and repair(queue, receive, due)
-    then
+-- Whether an empty receive should run again in this call.
+local function may_find_more(queue, receive, was_due)
+    if (was_due or receive.state.batched > 0) and repair(queue, receive) then
         Context.repaired = true         -- one attempt per call
 
-        return receive_again(queue, claim, visibility, now)
+        return true
     end
 
     -- Messages that have just left may have freed slots.
-    if receive.may_find_more
-        or receive.slots and (receive.dead_letters[1] or receive.gone[1])
-    then
-        Context.spend(#receive.gone * GONE_COST)
+    if receive.may_find_more or receive.slots and (receive.dead_letters or receive.gone) then
+        Context.spend(#(receive.gone or {}) * GONE_COST)
+        receive.is_unfinished = Context.spent()
 
-        if not Context.spent() then
-            return receive_again(queue, claim, visibility, now)
-        end
+        return not receive.is_unfinished
+    end
+end
 
-        receive.is_unfinished = true
+
+-- When an empty receive is worth repeating, or nothing.
+local function retry_time(queue, receive, due)
+    -- A subscription's dead letters may have been published to itself.
+    if receive.dead_letters and queue.sub or receive.is_unfinished then
+        return receive.now
     end
 
-    if next_due ~= stored_due then
-        call('HSET', queue.hot, 't', Lib.text(next_due))
+    if receive.is_full then
+        local after = '(' .. receive.now_text
+
+        return earlier(Lib.first_score(queue[Key.deadlines], after),
+                       Lib.first_score(queue[Key.batch_deadlines], after))
     end
 
-    return Reply.empty(queue, reply, retry_time(queue, receive, due,
-                                                is_full), now)
+    return due
+end
+
+
+-- Brings the queue up to date, and returns the table receive.
+local function open(queue, state, claims, now, no_new)
+    local group_limit = state.options and Settings.options(state.options).group_limit
+
+    -- The groups take turns within one request.
+    local total = group_limit and (claims[1].served and 1 or claims[1].max) or claims.total
+    local receive = {
+        state = state, now = now, total = total, room = total, wanted = 0,
+        now_text = Lease.open(queue, state, claims.visibility, claims.delays, now),
+        group_limit = group_limit, no_new = no_new, first_cursor = state.cursor,
+        batch_deadline = first_batch_deadline(queue, state), first_single = false,
+        claim = false, reply = false, words = false, new_ids = false, undelayed = false,
+        changes = { nil, nil, nil, nil }        -- of the state hash, as HSET takes them
+    }
+
+    if now >= state.next_due then
+        catch_up(queue, state, receive)
+    end
+
+    if state.batched + state.single + total > Limits.CAP then
+        apply_limit(queue, state, receive)
+    else
+        receive.first_single = state.single
+    end
+
+    if group_limit then
+        receive.first_deadline, receive.first_delay, receive.has_parked
+            = read_due_times(queue, true)
+    else
+        receive.first_deadline = Merge.open(queue, receive)
+    end
+
+    return receive
+end
+
+
+-- Serves the first claim, and as many more as get messages.  Returns what
+-- ReceiveNew.receive() does, but always a reply.  With no_new, the caller has just found
+-- that there are no new messages.  A push claim can have further members:
+--
+--     new_only   It skips redeliveries.
+--     chosen     The id of the only due message that it may take.
+--     is_probe   See groups/turns.lua.
+function ReceiveDue.receive(queue, state, claims, now, no_new)
+    local stored_due = state.next_due
+    local receive = open(queue, state, claims, now, no_new)
+    local replies = select_claims(queue, receive, claims,
+                                  receive.group_limit and Turns.select or Merge.select)
+    local has_messages = replies[1][Reply.MESSAGES]
+    local has_no_new = has_messages and claims.looks_ahead and not receive.group_limit
+                       and not Selection.next_new(queue, receive, 1)
+
+    if receive.dead_letters then            -- keys of a wrong type fail here
+        Dead.can_move(queue, receive.dead_letter_queue)
+    end
+
+    local deadline = has_messages and write_selected(queue, state, receive)
+
+    if deadline and (queue.mrc > 0 or claims.delays) then
+        Keys.due(queue, deadline)
+    end
+
+    if receive.gone or receive.dead_letters then
+        discard(queue, receive)
+    end
+
+    local due, next_due = next_due_times(queue, receive, deadline)
+
+    -- The groups write that field too.
+    if next_due ~= stored_due or receive.group_limit then
+        append_pair(receive.changes, 't', Lib.text(next_due))
+    end
+
+    Lib.call_with('HSET', queue.hot, receive.changes)
+    state.next_due = next_due
+
+    if has_messages then
+        return replies, has_no_new and next_due > now
+    end
+
+    if may_find_more(queue, receive, now >= stored_due) then
+        local current, fields = State.reread(queue)
+
+        return ReceiveDue.receive(current, State.parse(fields), claims, now)
+    end
+
+    Reply.empty(queue, replies[1], retry_time(queue, receive, due), now)
+
+    return replies
+end
+
+
+-- ReceiveDue.receive() for one claim.  fields are those of State.read().  Returns its reply.
+function ReceiveDue.receive_claim(queue, fields, claim, visibility, now)
+    return ReceiveDue.receive(queue, State.parse(fields),
+                              { claim, total = claim.max, visibility = visibility }, now)[1]
 end

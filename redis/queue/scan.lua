@@ -12,7 +12,7 @@ local Expiry = require('queue.expiry')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Limits, Entry = require('queue.limits'), require('queue.entry')
 local Fifo = require('fifo.fifo')
-local Reason, ReceiveNew = require('queue.reason'), require('queue.receive_new')
+local Reason, Reply = require('queue.reason'), require('queue.reply')
 local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local Packed = require('backlog.packed')
 local append_pair, call, format = Lib.append_pair, redis.call, string.format
@@ -194,7 +194,7 @@ function Scan.show_entry(scan, id, entry, count, first, due)
     scan.words[#scan.words + 1] = id .. ':' .. count .. ':' .. first
                                   .. ((due or 0) > scan.now
                                       and ':' .. Lib.text(due) or '')
-                                  .. ReceiveNew.tell(scan.values, entry[2])
+                                  .. Reply.add_message(scan.values, entry[2])
     scan.left = scan.left - 1
 
     if Context.has_packed then

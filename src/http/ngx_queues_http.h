@@ -341,7 +341,7 @@ ngx_queues_http_op_t *ngx_queues_http_before(ngx_queues_http_op_t *op);
 ngx_uint_t ngx_queues_http_waiting(ngx_str_t *root, ngx_str_t *queue,
     ngx_str_t *part);
 
-/* Whether the wait list of a parked operation has others. */
+/* Whether the wait list of a parked operation has others that are not trying. */
 ngx_uint_t ngx_queues_http_others_wait(ngx_queues_http_op_t *op);
 
 /* Takes the operation out of its line, whatever its state. */

@@ -108,7 +108,23 @@ ngx_queues_http_others_wait(ngx_queues_http_op_t *op)
 {
     ngx_queue_t *waits = &op->wait.line->waits;
 
-    return ngx_queue_head(waits) != ngx_queue_last(waits);
+    ngx_queue_t             *q;
+    ngx_queues_http_wait_t  *wait;
+
+    /* those that are trying stand at the front */
+
+    for (q = ngx_queue_last(waits);
+         q != ngx_queue_sentinel(waits);
+         q = ngx_queue_prev(q))
+    {
+        wait = ngx_queue_data(q, ngx_queues_http_wait_t, queue);
+
+        if (wait != &op->wait && wait->state == NGX_QUEUES_HTTP_WAIT_PARKED) {
+            return 1;
+        }
+    }
+
+    return 0;
 }
 
 

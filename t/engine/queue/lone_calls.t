@@ -57,7 +57,7 @@ advance(600);
 splice @ids, 0, 2;          # the acknowledged ones
 
 is((receive(1, 102))[0],
-   'hget hget hmget hset hset xrange zadd zrange zrange zrange',
+   'hget hmget hmget hset hset xrange zadd zrange zrange',
    'a receive after the deadline of an acknowledged message');
 
 ($commands, $reply) = traced('ack_receive_many', "\5\5",
