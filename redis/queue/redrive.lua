@@ -1,4 +1,7 @@
 -- Redrive: dead letters go back to where they came from, or to another queue.
+--
+-- It runs on a full Redis, which the dead letters themselves may have filled.  A
+-- move frees its source, so only the destination's indexes add memory.
 
 local Redrive = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')

@@ -152,6 +152,33 @@ subtest 'updates' => sub {
          'nor can a queue');
 };
 
+for my $kind (qw/standard fifo/) {
+    subtest "redrives to a $kind queue" => sub {
+        $redis->call(qw/CONFIG SET maxmemory 0/);
+
+        my $failed = NgxQueues::Queue->new($server, kind => $kind);
+        my $jobs = NgxQueues::Queue->new($server, kind => $kind, redrivePolicy =>
+            { deadLetterQueueId => $failed->name, maxReceiveCount => 1 });
+        my $arn = $sqs->attributes(QueueUrl => $failed->name)->{QueueArn};
+        my ($id) = $jobs->send({ body => 'x',
+            $kind eq 'fifo' ? (groupId => 'g', deduplicationId => 'd') : () });
+        my %redrives = (
+            'all messages' => sub { $failed->post('/redrive', {}) },
+            'by id' => sub { $failed->post('/redrive', { messageIds => [$id] }) },
+            'an SQS task' => sub { $sqs->call(StartMessageMoveTask => SourceArn => $arn) },
+        );
+
+        $redis->call(qw/CONFIG SET maxmemory 1/);
+
+        for my $name (sort keys %redrives) {
+            $jobs->visibility(0, $jobs->receive);
+            is($jobs->counts . ', ' . $failed->counts, '0 0 0, 1 0 0', 'a dead letter');
+            $redrives{$name}->();
+            ok((wait_for { $jobs->counts eq '1 0 0' }), $name) or last;
+        }
+    };
+}
+
 $redis->call(qw/CONFIG SET maxmemory 0/);
 $server->finish;
 
