@@ -30,6 +30,7 @@ local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
 
 local DUE_TIME = '@'
 local MARGIN = 60           -- seconds that remain for delivery
+local ADVISED_MARGIN = 345600   -- seconds: the default retention
 local MAX_RETENTION = 34560000  -- seconds
 local SHORT_DELAY = 900     -- seconds
 local SAMPLE = 50           -- received messages read from each end of an index
@@ -63,6 +64,12 @@ local function lead_of(due)
 end
 
 
+-- With the shortest valid retention, a message expires if workers are a minute late.
+local function advised_retention(lead)
+    return min(lead + ADVISED_MARGIN, MAX_RETENTION)
+end
+
+
 -- Returns an error if a scheduled message would be due too late.
 local function check_lead(queue, delay)
     local lead = lead_of(Delay.due_time(delay))
@@ -77,8 +84,9 @@ local function check_lead(queue, delay)
         and format('and the maximum retention is 400 days (%d seconds). Schedule '
                    .. 'it at most %d seconds ahead', MAX_RETENTION,
                    MAX_RETENTION - MARGIN)
-        or format("so it needs a retentionSeconds of %d, but the queue's is %d",
-                  lead + MARGIN, queue.ret / 1000)
+        or format("but the queue's retentionSeconds is %d. Raise it to %d, to "
+                  .. 'leave time for late workers and retries', queue.ret / 1000,
+                  advised_retention(lead))
 
     return Report.err('LIMIT', format('%s. A scheduled message must be due at '
         .. 'least %d seconds before it expires, %s.', cause, MARGIN, rule))
@@ -234,6 +242,7 @@ function Delay.check_retention(queue, retention)
     return needed and needed > max(retention, MARGIN)
            and Report.err('LIMIT', format('The retention cannot be lowered to %d '
                .. 'seconds: scheduled messages need a retentionSeconds of %d. '
-               .. 'Wait until they are received, or delete them.', retention,
-               needed))
+               .. 'Wait until they are received, or delete them. A retention of %d '
+               .. 'also leaves time for late workers and retries.', retention,
+               needed, advised_retention(needed - MARGIN)))
 end

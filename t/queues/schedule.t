@@ -29,7 +29,7 @@ SERVER
 my $client = $server->client;
 my $queues = '/v1/organizations/o/projects/p/queues';
 my $DAY = 86400;
-my $MAXIMUM = qr/(?!.*needs a).*maximum retention is 400 days.* 34559940 seconds ahead/;
+my $MAXIMUM = qr/(?!.*Raise it).*maximum retention is 400 days.* 34559940 seconds ahead/;
 
 sub advance { return $redis->advance(shift) }
 sub from_now { return strftime('%FT%TZ', gmtime($redis->clock->now + shift)) }
@@ -76,11 +76,13 @@ subtest 'rejected sends' => sub {
     like(send_one($queue, deliverAt => from_now(9), delaySeconds => 0),
          qr/^400 deliverAt .*"delaySeconds"/, 'both fields');
     like(send_one($queue, delaySeconds => 3541),
-         qr/^400 delaySeconds .*3541 seconds.*retentionSeconds of 3601.*3600/, 'the margin');
+         qr/^400 delaySeconds .*3541 seconds.*retentionSeconds is 3600\./, 'the margin');
+    like(send_one($queue, delaySeconds => 7 * $DAY), qr/Raise it to 950400, .* retries\.$/,
+         'the delay plus 4 days is advised');
     like(send_one($queue, deliverAt => $_), qr/^400 deliverAt .*retentionSeconds/, $_)
         for from_now(3599), from_now(13 * $DAY);
     like(send_one($queue, delaySeconds => 34_559_940),
-         qr/needs a retentionSeconds of 34560000,/, 'the longest retention is advised');
+         qr/Raise it to 34560000,/, 'the longest retention is advised');
     like(send_one($queue, @$_), qr/^400 $_->[0] $MAXIMUM/, "no retention fits @$_")
         for [deliverAt => from_now(401 * $DAY)], [deliverAt => '9999-12-31T23:59:59Z'],
             [delaySeconds => 34_559_941];
@@ -186,7 +188,7 @@ subtest 'the retention cannot expire scheduled messages' => sub {
     my ($later) = $queue->send({ body => 'later', delaySeconds => $DAY + 5000 },
                                { body => 'short', delaySeconds => 900 });
 
-    like(lower($queue, 2 * $DAY + 59), qr/^400 retentionSeconds .*172859.*172860/,
+    like(lower($queue, 2 * $DAY + 59), qr/^400 retentionSeconds .*172859.*172860.*518400.*retries\.$/,
          'an earlier message can need more than the last one');
     like($client->get('/sqs?Action=SetQueueAttributes&Attribute.1.Name=MessageRetentionPeriod'
                       . '&Attribute.1.Value=3600&QueueUrl=' . $queue->name)->{body},
