@@ -266,33 +266,53 @@ function Groups.next_parked(queue, after)
 end
 
 
--- Estimates since when the oldest message in a group has been visible; nothing if
--- none waits.  A scheduled message was sent long before that, but not visible
--- before the groups began to wait (the state field gs).
-function Groups.waiting_since(queue)
+-- Returns the earliest send time in a sample of the messages that wait in groups,
+-- or nil if none waits, and whether the sample is sure to include the oldest.
+local function earliest_sent(queue)
     local after, earliest = '-inf', nil
 
     for _ = 1, SAMPLE do
         local group, id = Groups.next_waiting(queue, after)
 
         if not group then
-            break
+            return earliest, true
         end
 
         after, earliest = '(-' .. group, min(earliest or math.huge, Lib.sent(id))
     end
 
     -- Among many groups, the sample can miss the oldest message.
-    for _, entry in ipairs(earliest and call('XRANGE', queue[Key.delayed], '-', '+',
-                               'COUNT', min(SAMPLE, Limits.few(queue))) or {})
+    for _, entry in ipairs(call('XRANGE', queue[Key.delayed], '-', '+',
+                                'COUNT', min(SAMPLE, Limits.few(queue))))
     do
         if (tonumber(call('ZSCORE', queue[Key.delays], 'z' .. entry[1])) or 1) <= 0 then
-            earliest = min(earliest, Lib.sent(entry[1]))
-            break
+            return Lib.sent(entry[1]), true
         end
     end
 
-    return earliest and max(earliest, tonumber(call('HGET', queue.hot, 'gs')) or 0)
+    return earliest, false
+end
+
+
+-- Estimates since when the oldest message in a group has been visible; nothing if
+-- none waits.  A scheduled message loses its due time when it joins its group, so
+-- it counts from the state field gs: the last known start of the backlog.  Counts,
+-- metrics and the history's samples all advance gs here.  Setting it to a due time
+-- instead would hide the age of a blocked group.
+function Groups.waiting_since(queue)
+    local earliest, is_exact = earliest_sent(queue)
+
+    if not earliest then
+        return nil
+    end
+
+    local backlog_start = tonumber(call('HGET', queue.hot, 'gs')) or 0
+
+    if earliest > backlog_start and is_exact and not Context.is_read_only then
+        call('HSET', queue.hot, 'gs', Lib.text(earliest))
+    end
+
+    return max(earliest, backlog_start)
 end
 
 

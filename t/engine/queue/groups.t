@@ -6,6 +6,7 @@
 use strict;
 use warnings;
 
+use Digest::SHA 'sha1_hex';
 use List::Util qw/first uniq/;
 use Test::More;
 
@@ -204,6 +205,42 @@ scenario 'the age of the oldest message' => sub {
     is(count_of($queue)->{oldest}, 50, 'ignores a scheduled one');
     send_to($queue, 0, map { "${_}1" } 'aa' .. 'zz');
     is(count_of($queue)->{oldest}, 50, 'and is found among many groups');
+};
+
+for my $groups (['a'], ['a' .. 'z']) {
+    scenario 'a due message is as old as the backlog of ' . @$groups . ' groups' => sub {
+        my $queue = create('q', gl => 100);
+        my @bodies = map { "${_}1" } @$groups;
+
+        send_to($queue, 3600, 'late1');
+        send_to($queue, 0, @bodies);
+        advance(3420);
+        send_to($queue, 0, @bodies);
+        settle($queue, undef, receive_from($queue, 1)) for @bodies;
+        is(ref $r->call('FCALL', "${lib}_queue_count_read", 1, $root, "q$queue"), 'ARRAY',
+           'a read-only count works');
+        is(count_of($queue)->{oldest}, 0, 'the backlog has moved on, and was never empty');
+        advance(180);
+        f('maintain', 'w', 100);
+        is($r->call('ZCOUNT', key('y', $queue, 1), '(0', '+inf'), 0, 'it joins its group');
+        is(count_of($queue)->{oldest}, 180, 'and neither raises nor lowers the age');
+    };
+}
+
+scenario 'a sample that misses a blocked group does not hide it for good' => sub {
+    my $queue = create('q', gl => 1);
+
+    # The sample has the groups with the highest hashes, and the first messages sent.
+    my ($blocked, @others) = sort { sha1_hex($a) cmp sha1_hex($b) } 'a' .. 'z';
+
+    send_to($queue, 3600, numbered('late', 20));
+    send_to($queue, 0, "${blocked}1");
+    advance(100);
+    send_to($queue, 0, map { "${_}1" } @others);
+    is(count_of($queue)->{oldest}, 0, 'the sample misses it');
+    advance(3500);
+    f('maintain', 'w', 100);
+    is(count_of($queue)->{oldest}, 3600, 'a later one has its whole age');
 };
 
 done_testing;
