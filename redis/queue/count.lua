@@ -80,12 +80,13 @@ end
 
 -- Brings a queue up to now, and returns its totals with visible, in_flight,
 -- delayed, retrying, oldest_age (seconds; -1: no message) and more (work may be left).
+-- With more, they are estimates, and include expired messages that are still stored.
 function Count.of(queue, now)
     if Context.is_read_only then
         return Estimate.counts(queue, now)
     end
 
-    local counts, more, oldest, _
+    local more, oldest
 
     Records.reindex_queue(queue, now)
 
@@ -95,10 +96,8 @@ function Count.of(queue, now)
 
         oldest, unknown = oldest_fifo(queue, now, 100)
         more = cutoff or unknown or (soon and soon <= now)
-        counts = Totals.totals(queue)
     else
         more = Count.catch_up(queue, now, 1000)
-        counts, _, oldest = Totals.totals(queue)
     end
 
     local audit_at = not queue.sub and Audit.tend(queue, now, 1000)
@@ -107,10 +106,20 @@ function Count.of(queue, now)
         Keys.due(queue, audit_at)
     end
 
+    if more then
+        local estimate = Estimate.counts(queue, now)
+
+        estimate.more = true
+
+        return estimate
+    end
+
+    local counts, _, oldest_standard = Totals.totals(queue)
+
+    oldest = oldest or oldest_standard
     counts.visible, counts.in_flight, counts.delayed = Count.counts(queue, now)
     counts.retrying = Waits.count(queue, now, counts.in_flight)
     counts.oldest_age = oldest and max(0, floor((now - oldest) / 1000)) or -1
-    counts.more = more
 
     return counts
 end

@@ -561,6 +561,16 @@ void ngx_queues_api_await(ngx_queues_api_t *api, ngx_queues_api_reply_pt reply,
  */
 ngx_uint_t ngx_queues_api_abandoned(ngx_queues_api_t *api);
 
+/*
+ * Whether to repeat a count, which does a bounded part of the queue's overdue
+ * work.  After the last call, the response has estimates, and maintenance does
+ * the rest.  ngx_queues_api_abandoned() counts the repeats.
+ */
+#define NGX_QUEUES_API_COUNT_CALLS  20
+
+#define ngx_queues_api_should_recount(api, counted)                           \
+    ((counted)->more && (api)->steps + 1 < NGX_QUEUES_API_COUNT_CALLS)
+
 
 #pragma GCC visibility pop
 

@@ -111,11 +111,6 @@ ngx_queues_api_create(ngx_queues_api_t *api)
 }
 
 
-/*
- * Counts are final once nothing expired is left: each call sweeps a bounded
- * part of it.
- */
-
 static void
 ngx_queues_api_get_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
@@ -125,7 +120,7 @@ ngx_queues_api_get_done(ngx_queues_api_t *api,
     if (result->code != NGX_QUEUES_STORE_OK) {
         ngx_queues_api_store_error(api, result);
 
-    } else if (counted->more) {
+    } else if (ngx_queues_api_should_recount(api, counted)) {
 
         if (!ngx_queues_api_abandoned(api)) {
             ngx_queues_api_get(api);

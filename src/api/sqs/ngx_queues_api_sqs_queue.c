@@ -209,9 +209,7 @@ ngx_queues_sqs_get_done(ngx_queues_api_t *api,
 
     ngx_queues_api_limit_learn(api, result->place.queue);
 
-    /* counts are final once all expired messages have been removed */
-
-    if (stored->counted.more) {
+    if (ngx_queues_api_should_recount(api, &stored->counted)) {
         if (!ngx_queues_api_abandoned(api)) {
             ngx_queues_sqs_get_attributes(api);
         }
