@@ -94,12 +94,15 @@ function Policy.next_attempt(subscription)
 end
 
 
--- Returns a subscription's warning, or an empty string.  queue_rate is the rate limit
--- of its queue, if that is stored.
-function Policy.warning(root, subscription, queue_rate)
+-- Returns a subscription's warning, or an empty string.  queue_settings has the
+-- fields rl and rp of its queue, if they are stored.
+function Policy.warning(root, subscription, queue_settings)
     local queue = subscription.rp ~= '' and Keys.load_plan(root, subscription.q)
     local warning = queue and Settings.retention_warning(
         match(subscription.rp, '^[^ ]*'), queue.mrc, queue.ret / 1000)
 
-    return Settings.add_rate_warning(warning or '', queue_rate and queue_rate ~= '')
+    warning = Settings.add_rate_warning(warning or '', (queue_settings.rl or '') ~= '')
+
+    return Settings.add_retry_warning(
+        warning, subscription.rp == '' and (queue_settings.rp or '') ~= '')
 end

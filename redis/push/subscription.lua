@@ -125,7 +125,7 @@ end)
 
 -- Returns a table with the id (the UUID) and name of a subscription's queue.
 function Subscription.subscribed_queue(root, s)
-    local queue = Lib.read_record(Keys.queue(root, s.q), { 'id', 'name', 'rl' })
+    local queue = Lib.read_record(Keys.queue(root, s.q), { 'id', 'name', 'rl', 'rp' })
 
     return queue.id and queue or Records.load_settings(root, s.q) or {}
 end
@@ -167,7 +167,7 @@ local function tell(out, root, s)
                       at, class, status, message, tonumber(s.nd), tonumber(s.ne),
                       tonumber(s.nm), s.hd, s.o ~= '' and 1 or 0,
                       Policy.join_retry(s), s.rl, Policy.next_attempt(s),
-                      Policy.warning(root, s, queue.rl), s.fm,
+                      Policy.warning(root, s, queue), s.fm,
                       Failing.failure_series(s) or 0, Failing.paused_by(s),
                       match(s.sec or '', '^%d+ !?([^ ]+)') or '')
 end

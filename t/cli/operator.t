@@ -191,6 +191,9 @@ subtest 'changes that will not hold' => sub {
     $cli->ok(qw/queues create hooks --retry 1m/);
     like(err('subscriptions create hooks --location app'), qr/ignore the queue's retry/, 'a new subscription');
     like(err('queues update hooks --retry 1h'), qr/subscriptions update hooks --retry 1h$/, 'an undeclared one');
+    like(out("$_ get hooks"), qr/^Warning +Push deliveries ignore the queue's retry policy/m,
+         "$_ get has the server's warning") for qw/queues subscriptions/;
+    unlike(out('queues get hooks'), qr/ignore these delays/, 'and does not repeat it');
 };
 
 subtest 'dead-letter actions on the source queue' => sub {

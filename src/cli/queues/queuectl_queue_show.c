@@ -150,7 +150,12 @@ queuectl_show_settings(queuectl_t *q, queuectl_table_t *t,
     queuectl_table_policies(t, queue);
 
     if (status->subscription) {
-        if (cJSON_IsObject(cJSON_GetObjectItem(queue, "retryPolicy"))) {
+
+        /* the server warns only if the subscription has no delays of its own */
+
+        if (cJSON_IsObject(cJSON_GetObjectItem(queue, "retryPolicy"))
+            && strstr(queuectl_shown(queue, "warning"), "retry policy") == NULL)
+        {
             queuectl_table_row(t, "", "Push deliveries ignore these delays.");
         }
 
