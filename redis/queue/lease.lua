@@ -11,8 +11,8 @@ local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local RetryPolicy, Waits = require('retries.policy'), require('retries.waits')
 local Totals = require('queue.totals')
 local call, try, find, min = redis.call, redis.pcall, string.find, math.min
+local type, unpack = type, unpack
 local text_of_now, text_of_deadline = Lib.cached_text(), Lib.cached_text()
-local text_of_start = Lib.cached_text()
 
 local NEVER = math.huge
 
@@ -44,8 +44,11 @@ local function apply_policy(id, field, attempt)
     local new_field, deadline = RetryPolicy.apply(queue, delays, id, field, attempt, ends)
 
     if deadline > ends then
-        new_waits = new_waits or { nil, nil }
-        Lib.append_pair(new_waits, text_of_start(-ends), id)
+        if new_waits then
+            Lib.append_pair(new_waits, new_waits[1], id)
+        else
+            new_waits = { Lib.text(-ends), id }
+        end
     end
 
     return new_field, deadline

@@ -12,7 +12,7 @@
 local RetryPolicy = ...
 local Lib, Settings = require('lib.lib'), require('queue.settings')
 local Keys, TokenField = require('queue.keys'), require('queue.token_field')
-local ceil, floor, min, random = math.ceil, math.floor, math.min, math.random
+local min, random = math.min, math.random
 
 RetryPolicy.EARLY = 1           -- ms
 
@@ -29,10 +29,11 @@ function RetryPolicy.due_time(delays, count, ends)
         return ends
     end
 
-    local first = ceil((ends + seconds * (1000 - JITTER)) / GRID)
-    local last = floor((ends + seconds * (1000 + JITTER)) / GRID)
+    local due = ends + seconds * (1000 + JITTER * (2 * random() - 1))
 
-    return (first + random(0, last - first)) * GRID
+    due = due - due % GRID
+
+    return due < ends + seconds * (1000 - JITTER) and due + seconds * 2 * JITTER or due
 end
 
 
