@@ -13,6 +13,7 @@ local Project, Lifetime = require('lib.project'), require('lib.lifetime')
 local Entry, Key = require('queue.entry'), require('queue.key')
 local Message, Moved = require('queue.message'), require('queue.moved')
 local Totals = require('queue.totals')
+local Overrun = require('queue.overrun')
 local call, try, find = redis.call, redis.pcall, string.find
 
 KeyIndex.PREFIX = 'k:'          -- of its member in the maintenance schedule
@@ -68,7 +69,7 @@ end
 -- Returns whether a message is in the queue and unreceived, and whether it is in the
 -- queue at all.  A receive that was undone leaves a receive count of 0.
 function KeyIndex.is_unreceived(queue, id)
-    if not id or Lib.sent(id) <= Context.now() - queue.ret then
+    if not id or Overrun.has_expired(queue, id) then
         return false, false
     end
 

@@ -32,7 +32,7 @@ end
 
 
 local function is_expired(queue, id, cutoff)
-    return cutoff and Lib.sent(id) <= cutoff and not Expiry.is_suspended(queue)
+    return cutoff and Lib.sent(id) <= cutoff and not Expiry.applies(queue)
 end
 
 

@@ -9,7 +9,7 @@
 -- messages or 2 MiB, and a FIFO message only after the earlier ones of its
 -- group.  A sweep that moves messages cannot use XTRIM and UNLINK, which delete
 -- unread entries.  An expired message that has also used its last attempt moves
--- as an ordinary dead letter.
+-- as an ordinary dead letter.  For one that is still running, see overrun.lua.
 --
 -- The effect of the setting oe is computed only in a sweep or for an expired
 -- message, so hot paths do not read it.

@@ -28,6 +28,7 @@
 --     rc              Standard: the last id that a redrive skipped
 --     sk              Standard: the send time up to which a receive has skipped
 --                     expired messages that have yet to move
+--     xp              Standard: where sweeps resume: queue/overrun.lua
 --     in, n           FIFO: the messages ever added, and those stored
 --     last, gid       FIFO: the last message id and group number
 --     dw, cw          FIFO: the current window of the key i, and the day of c

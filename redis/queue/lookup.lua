@@ -24,6 +24,7 @@ local RunNow = require('queue.run_now')
 local TokenField = require('queue.token_field')
 local Redrive, Entry = require('queue.redrive'), require('queue.entry')
 local Scan, Totals = require('queue.scan'), require('queue.totals')
+local Overrun = require('queue.overrun')
 local call, find, match = redis.call, string.find, string.match
 local concat, floor, max = table.concat, math.floor, math.max
 
@@ -433,6 +434,20 @@ function fifo.run(scan, message)
 end
 
 
+-- Returns a found message's state, or nothing if that needs another step.
+local function state_of(kind, scan, message)
+    if Lib.sent(message.id) > scan.cutoff then
+        return kind.isolate(scan, message)
+    elseif not Overrun.may_finish(scan.plan, message.id) then
+        return EXPIRED
+    end
+
+    local state = kind.isolate(scan, message)
+
+    return state == VISIBLE and EXPIRED or state    -- its batch has timed out
+end
+
+
 -- One step; act(kind, scan, message, state, route) returns an outcome.
 -- The cursor is "[start@][batches read#]scan cursor".  It keeps the start,
 -- because other searches change the stored one.
@@ -465,8 +480,7 @@ local function step(plan, full_cursor, uuids, act, route)
     kind.search(scan, Moved.classify(plan, uuids))
 
     for _, message in ipairs(scan.found) do
-        local state = Lib.sent(message.id) <= scan.cutoff and EXPIRED
-                      or kind.isolate(scan, message)
+        local state = state_of(kind, scan, message)
 
         if not state then
             scan.cursor = Lib.text(scan.batches_read) .. '#' .. cursor

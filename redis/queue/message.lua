@@ -7,6 +7,7 @@ local Limits, Totals = require('queue.limits'), require('queue.totals')
 local Groups = require('groups.groups')
 local Waits = require('retries.waits')
 local Expiry = require('queue.expiry')
+local Overrun = require('queue.overrun')
 local call, min = redis.call, math.min
 
 
@@ -50,14 +51,16 @@ end
 -- when the first message that stays was sent, if it came so far.  cur is set
 -- where some of them may be in batches: these are taken apart until none is,
 -- the earliest to end first, which counts like removals.  gone.n counts the
--- deleted ones; with gone.moves, they become dead letters instead.
+-- deleted ones; with gone.moves, they become dead letters instead, unless they are
+-- running.  gone.position moves past those: see overrun.lua.
 local function sweep_stream(p, stream, prefix, now, left, cur, gone)
     local cutoff, first = math.max(now - p.ret, prefix == '' and gone.skipped or 0), true
 
     -- a few at once, since bodies are read with the ids
     while left > 0 and (first or not Context.spent()) do
         local count = min(left, Limits.few(p))
-        local entries = call('XRANGE', stream, '-', '+', 'COUNT', count)
+        local entries = call('XRANGE', stream, '(' .. gone.position[stream], '+',
+                             'COUNT', count)
         local ids, raw, stays = {}, {}, nil
 
         first = false
@@ -100,8 +103,16 @@ local function sweep_stream(p, stream, prefix, now, left, cur, gone)
 
             if not target then
                 gone.n = gone.n + Message.drop(p, stream, ids, raw)
-            elseif Expiry.move(p, target, ids, now) < #ids then
-                return 0
+            else
+                local idle = Overrun.spare_running(p, ids, entries)
+
+                if Expiry.move(p, target, idle, now) < #idle then
+                    return 0
+                end
+
+                if #idle < #ids then
+                    gone.position[stream] = raw[#raw]
+                end
             end
 
             left = left - #ids
@@ -126,19 +137,20 @@ end
 
 -- Removes up to limit messages that outlived their retention, and up to 1,000
 -- at once where whole nodes of the stream go.  Returns true and sets hx when
--- no such message is left; else hx stays, so that the next call goes on.
+-- only running ones are left; else hx stays due, so that the next call goes on.
 function Message.sweep(p, now, limit)
     local cutoff = now - p.ret
     local left, gone, a, b = limit, { n = 0, moves = Expiry.applies(p) }, nil, nil
 
     Message.can_drop(p)
 
-    local h = call('HMGET', p.hot, 'cur', 'nb', 'sk')
+    local h = call('HMGET', p.hot, 'cur', 'nb', 'sk', 'xp', 'hx')
     local batches = h[2] ~= '0'
 
     -- No receive can reach the expired messages that the cursor has skipped, so they
     -- stay expired even if the retention has been raised since.
     gone.skipped = tonumber(h[3])
+    gone.position = Overrun.read_position(p, h[4], h[5], gone.moves)
 
     if not (batches or gone.moves) and call('ZCARD', p.f) == 0 then
         gone.n = call('XTRIM', p.m, 'MINID', '~', Lib.text(cutoff + 1), 'LIMIT',
@@ -156,6 +168,8 @@ function Message.sweep(p, now, limit)
         Project.hint(p.root, p.q)
     end
 
+    local restart_at = Overrun.save_position(p, gone.position, left > 0)
+
     if left <= 0 then
         return false
     end
@@ -164,7 +178,8 @@ function Message.sweep(p, now, limit)
         call('HDEL', p.hot, 'sk')
     end
 
-    call('HSET', p.hot, 'hx', Lib.text(min(a or now, b or now) + p.ret))
+    call('HSET', p.hot, 'hx',
+         Lib.text(Lib.earlier(min(a or now, b or now) + p.ret, restart_at)))
 
     return true
 end

@@ -5,13 +5,16 @@ local Fifo, Records = require('fifo.fifo'), require('queue.records')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Scan = require('queue.scan')
 local Waits = require('retries.waits')
+local Overrun = require('queue.overrun')
 local call, find, format = redis.call, string.find, string.format
 local gmatch, match = string.gmatch, string.match
 local floor, max, min = math.floor, math.max, math.min
 
 
 local function show(scan, id, token, count, first, deadline)
-    local entry = Lib.sent(id) > scan.cutoff and Scan.scan_entry(scan, id)
+    local entry = (Lib.sent(id) > scan.cutoff
+                   or scan.label == 'f' and Overrun.may_finish(scan.plan, id))
+                  and Scan.scan_entry(scan, id)
 
     if entry then
         Scan.show_entry(scan, id, entry, count or '0', first or '0',

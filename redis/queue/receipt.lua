@@ -170,7 +170,7 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
         local state, g = states[i], singles[i].group
 
         if TokenField.record_has_token(state, g.token) and not seen[id]
-            and not (cutoff and Lib.sent(id) <= cutoff and not Expiry.is_suspended(p))
+            and not (cutoff and Lib.sent(id) <= cutoff and not Expiry.applies(p))
         then
             local moment, record, field = apply_lease(p, g, id, state, now)
             local score = field and Waits.score(field, moment, now)

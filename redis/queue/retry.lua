@@ -19,6 +19,7 @@ local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
 local Key, Reason = require('queue.key'), require('queue.reason')
 local RetryPolicy, TokenField = require('retries.policy'), require('queue.token_field')
 local Dead = require('queue.dead')
+local Overrun = require('queue.overrun')
 local call, min = redis.call, math.min
 
 
@@ -71,7 +72,8 @@ local function plan_retry(queue, lease, id, field, count, ends, now)
     local due = (is_last or lease.is_unattempted) and ends
                 or RetryPolicy.due_time(lease.delays, count, ends)
 
-    if is_last and lease.has_failed and lease.on_final
+    if field.is_final
+        or is_last and lease.has_failed and lease.on_final
            and Dead.dead_letter_queue(queue)
         or due > start and queue.mrc > 0 and (lease.delays or lease.on_final)
            and Retry.expires_by(queue, id, due)
@@ -100,7 +102,9 @@ function Retry.apply(queue, lease, id, delivery, ends, now)
     local field, deadline = TokenField.parse(delivery.token), ends
     local was_counted = TokenField.has_own_failure(field)
 
-    field.is_final, field.start = false, nil
+    field.start = nil
+    field.is_final = not lease.is_fatal
+                     and Overrun.stays_final(queue, id, delivery.token, delivery.count)
 
     if lease.reason then
         field.failure, field.is_earlier = lease.reason, false

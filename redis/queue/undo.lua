@@ -7,6 +7,7 @@ local Batch, Keys = require('queue.batch'), require('queue.keys')
 local RateLimit, Receipt = require('queue.rate_limit'), require('queue.receipt')
 local TokenField = require('queue.token_field')
 local Waits = require('retries.waits')
+local Overrun = require('queue.overrun')
 local call, match = redis.call, string.match
 
 
@@ -25,10 +26,14 @@ local function undo_standard(p, h, token, ids, now)
                                              '^(%d+)[^:]*:(%d+):(%d+):(%d+)$')
 
         if by == token and not seen[id] then
+            local field = TokenField.hand_over(states[i], TokenField.NOBODY)
+
+            if Overrun.stays_final(p, id, states[i], tonumber(count)) then
+                field = TokenField.with_final(field)
+            end
+
             count, seen[id] = count - 1, true
-            Lib.append_pair(back, id,
-                            TokenField.hand_over(states[i], TokenField.NOBODY)
-                            .. ':' .. count .. ':'
+            Lib.append_pair(back, id, field .. ':' .. count .. ':'
                             .. (count > 0 and first or 0) .. ':' .. last)
             Lib.append_pair(moments, text, id)
             undone[#undone + 1] = id

@@ -15,6 +15,7 @@ local Lib, Report = require('lib.lib'), require('lib.report')
 local Ack, Entry = require('queue.ack'), require('queue.entry')
 local Keys, Receipt = require('queue.keys'), require('queue.receipt')
 local StoredReply = require('replies.stored')
+local Overrun = require('queue.overrun')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 
 -- States, as in ngx_queues_store_reply.h.
@@ -67,7 +68,7 @@ local function find_message(queue, args)
         queue, group and Fifo.field(group, args.seq) or args.spot)
 
     return message and message.id == args.spot
-           and Lib.sent(message.id) > Context.now() - queue.ret and message
+           and not Overrun.has_expired(queue, message.id) and message
 end
 
 

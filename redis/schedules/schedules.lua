@@ -19,6 +19,7 @@ local Fifo, FifoRequests = require('fifo.fifo'), require('fifo.send_requests')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Key, Queue = require('queue.key'), require('queue.queue')
 local SendStandard, Entry = require('queue.send_standard'), require('queue.entry')
+local Overrun = require('queue.overrun')
 local call, concat = redis.call, table.concat
 local match, sub = string.match, string.sub
 local floor, max = math.floor, math.max
@@ -106,7 +107,7 @@ end
 local function is_in_queue(queue, message)
     local generation, id, field = match(message, '^(%d+),([^,]+),?(.*)$')
 
-    if generation ~= queue.gen or Lib.sent(id) <= Context.now() - queue.ret then
+    if generation ~= queue.gen or Overrun.has_expired(queue, id) then
         return false
     end
 

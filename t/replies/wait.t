@@ -266,8 +266,9 @@ subtest 'tokens' => sub {
     like($server->error_log, qr/request: "GET \/jobs\?ezgh-reply=\*\*\* /, 'logs mask a token');
     unlike($server->error_log . $server->access_log, qr/ezgh-reply=[\w-]/, 'always');
 
-    $clock->advance(3600);
-    is(summary(look($urls[0])), '410 reply_gone', 'a token outlasts the retention');
+    $clock->advance(3600 + 43_200);
+    is(summary(look($urls[0])), '410 reply_gone',
+       'a token outlasts the retention and the longest attempt');
     $clock->advance(602);
     is(summary(look($urls[0])), '404 not_found', 'and expires reply_ttl= later');
 };

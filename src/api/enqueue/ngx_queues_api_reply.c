@@ -25,6 +25,8 @@
 #define NGX_QUEUES_API_REPLY_PER_URL  2      /* waiting requests in a worker */
 #define NGX_QUEUES_API_REPLY_BACKOFF  400    /* ms */
 
+#define NGX_QUEUES_API_LONGEST_ATTEMPT  43200    /* seconds, with heartbeats */
+
 #define ngx_queues_api_waiter(api)                                            \
     (((ngx_queues_api_enqueuing_t *) (api)->data)->waiter)
 
@@ -454,9 +456,10 @@ ngx_queues_api_reply_await(ngx_queues_api_t *api, ngx_queues_store_sent_t *sent)
     waiter->token.spot = sent->spot;
     waiter->token.seq = sent->seq;
 
-    /* it outlasts the message and its reply */
+    /* it outlasts the message, its last attempt and its reply */
 
     waiter->token.expires = ngx_time() + waiter->retention
+                            + NGX_QUEUES_API_LONGEST_ATTEMPT
                             + ctx->conf->reply->ttl / 1000 + 1;
 
     /* a fallback location would run the stored request a second time */

@@ -8,7 +8,7 @@
  * position repeats after a failover.
  *
  * A token expires after the queue's retention, or the maximum retention if the
- * queue is not declared, plus reply_ttl.
+ * queue is not declared, plus the longest attempt and reply_ttl.
  */
 
 #include "ngx_queues_api_reply.h"

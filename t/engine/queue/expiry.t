@@ -57,12 +57,13 @@ sub add {
     return;
 }
 
-# Receives, and returns hashes with id, body and attributes.
+# Receives, and returns hashes with id, body and attributes. By default, only a FIFO
+# message is still running at its expiry: overrun.t covers the others.
 
 sub get {
     my ($from, $count, $timeout) = @_;
     my (undef, @messages) = ($kind eq 'fifo' ? \&take_fifo : \&take)
-                            ->($from, $count, $timeout // 3600);
+                            ->($from, $count, $timeout // ($kind eq 'fifo' ? 3600 : 60));
 
     return map { ref eq 'HASH' ? $_ : { id => $_->[0], body => $_->[1] =~ tr/"//dr,
                                         attributes => $_->[2] } } @messages;
@@ -173,7 +174,7 @@ for my $policy ('', '10') {
     for_each_kind "failed attempts, with the delays '$policy'" => sub {
         fresh(rp => $policy);
         add(qw/a1 b1 c1 d1/);
-        get($queue, 1);                 # still running at expiry
+        get($queue, 1);                 # runs until its expiry
         get($queue, 1, 20);             # times out
 
         my ($failed) = get($queue, 1);
@@ -181,7 +182,8 @@ for my $policy ('', '10') {
         f('report_failure', $queue, 1, token(), 20, 'worker: no', $failed->{id});
         advance(60);
         all_arrive(qw/a1 b1 c1 d1/);
-        is(count_of($queue)->{failed_attempts}, 2, 'each failure counts once');
+        is(count_of($queue)->{failed_attempts}, $kind eq 'fifo' ? 2 : 3,
+           'each failure counts once');
         is($r->call('EXISTS', key('rw', $queue, 1)), 0, 'no wait is left');
     };
 }
@@ -254,7 +256,7 @@ for my $path (sort keys %paths) {
         cmp_ok(moves(), '<=', 100, 'at most 100 move');
         is(hot($queue, 'ex'), undef, 'none is deleted');
         all_arrive(@bodies);
-    };
+    }, $path eq 'ack' || $path eq 'visibility' ? 'fifo' : ();
 }
 
 for_each_kind 'the last attempt of an expired message' => sub {
@@ -335,7 +337,7 @@ for my $damage (sort keys %damage) {
             is_deeply(ack($queue, 1, $message->{id}, token()), [1],
                       'delivered and acknowledged');
             @left = grep { $_ ne $message->{body} } @left;
-            get($queue, 10);
+            get($queue, 10, 10);
             cmp_ok(f('receive', "q$queue", 1, 30, 20, 1)->[3], '>', 1000,
                    'a long poll waits');
         }

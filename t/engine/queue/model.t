@@ -517,7 +517,9 @@ my %do = (
         $_->[4] = 1 for @old[$n .. $#old];
 
         # A dead letter's retention starts at its move, so that must be now.
-        for my $q (grep { @{ $_->{expiring} } } map { $model->queue($_) } qw(a d)) {
+        for my $q (map { $model->queue($_) } qw(a d)) {
+            next if !@{ $q->{expiring} } && !grep { $_->{overruns} } @{ $q->{list} };
+
             number($q);
             $model->bury($q);
         }

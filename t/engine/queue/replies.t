@@ -150,6 +150,20 @@ subtest 'a delayed message' => sub {
     is(get($message), 'a', '... and gets its reply');
 };
 
+subtest 'a message that expires while it runs' => sub {
+    my $queue = create('overrun', ret => 60, vt => 600, oe => 1, mrc => 5,
+                       dlq => create('overrun-dead'));
+    my $message = ask($queue);
+    my @receipt = receipt($queue);
+
+    advance(60);
+    is(get($message), 'pending', 'is pending');
+    tend();
+    is(get($message), 'pending', '... also after the sweep');
+    f('reply_ack', @receipt, response('late'));
+    is(get($message), 'late', '... and gets its reply');
+};
+
 subtest 'expiry' => sub {
     my $queue = create('expiry');
     my $long = answered($queue, 'long', ttl => 20);

@@ -129,6 +129,18 @@ both 'overlap=skip' => sub {
     $expect->(sent => 'expired, but still stored');
 };
 
+both 'overlap=skip with a run that expires while it runs' => sub {
+    my $queue = scheduled_queue(dlq => queue(), mrc => 5, ret => 60, oe => 1);
+
+    next_run($queue, skip => 1);
+    ($is_fifo ? \&take_fifo : \&take)->($queue, 1, 600);
+    advance(60);
+    is(next_run($queue, skip => 1), $is_fifo ? 'sent' : 'skipped',
+       'it continues only in a standard queue');
+    advance(600);
+    is(next_run($queue, skip => 1), 'sent', 'until its timeout');
+};
+
 both 'overlap=skip among other messages' => sub {
     my $queue = scheduled_queue();
 

@@ -309,7 +309,9 @@ sub _agenda {
     if (defined $c->{oldest}) {
         push @p, 'has messages and no flag of the agenda' unless $flag;
         # XADD takes the moment at which its call began
-        $latest{retention} = $c->{oldest} + $ret * 1000 + 100;
+        my $sent = $h->{xp} ? $c->{next_to_expire} : $c->{oldest};
+
+        $latest{retention} = $sent + $ret * 1000 + 100 if defined $sent;
 
         # the count was taken between these two readings of the clock
         my ($least, $age) = map { $_ > 0 ? int($_ / 1000) : 0 }
@@ -457,7 +459,14 @@ sub _generation {
         }
 
         my ($ms) = $id =~ /^z?(\d+)/;
-        push @p, "$id outlived its retention" if $count && $ms <= $live;
+
+        # A sweep leaves a running message, which must be on its last attempt.
+        my ($token, $receives) = split /:/, $d{$id} // ':0';
+        my $is_spared = $h{xp} && $ms <= $live
+                        && ($token =~ /\\tf\z/ || $receives >= (split /:/, $h{s})[5]);
+
+        push @p, "$id outlived its retention" if $count && $ms <= $live && !$is_spared;
+        $c->{next_to_expire} = $ms if !$is_spared && $ms < ($c->{next_to_expire} // 9e15);
         $c->{oldest} = $ms if $ms < ($c->{oldest} // 9e15);
     }
 

@@ -11,7 +11,8 @@ package NgxQueues::Model;
 # reason as a dead letter; failure: its last reason; final: it would expire before
 # its retry; waits: when its wait for a retry starts; jitter: how far the real
 # end can be from ends; is_last: no retry follows; uncounted: its attempt is not
-# yet among the failed ones; timeout: when the timeout of a receive under a policy ends.
+# yet among the failed ones; timeout: when the timeout of a receive under a policy ends;
+# overruns: it is past its retention.
 #
 # A queue's policy has delays that stay between two steps of time with any jitter.
 
@@ -43,11 +44,21 @@ sub pass {
 sub expire {
     my ($self, $q) = @_;
 
-    my @left = grep { $_->{sent} + $q->{ret} > $self->{now} } @{ $q->{list} };
+    my $dead_letters = $q->{dlq} && $q->{policy};
+    my (@left, @expired);
+
+    # In a standard queue that dead-letters at expiry, a running attempt may finish.
+    for my $m (@{ $q->{list} }) {
+        $m->{overruns} = $m->{sent} + $q->{ret} <= $self->{now};
+
+        my $may_finish = $dead_letters && !$q->{fifo}
+                         && $self->state($q, $m) eq 'flying' && !$self->is_waiting($m);
+
+        push @{ $m->{overruns} && !$may_finish ? \@expired : \@left }, $m;
+    }
 
     # bury() moves these
-    $q->{expiring} = [ grep { $_->{sent} + $q->{ret} <= $self->{now} && !$_->{source} }
-                       $q->{dlq} && $q->{policy} ? @{ $q->{list} } : () ];
+    $q->{expiring} = [ grep { $dead_letters && !$_->{source} } @expired ];
 
     $q->{totals}{expired} += @{ $q->{list} } - @left - @{ $q->{expiring} };
     @{ $q->{list} } = @left;
@@ -209,7 +220,13 @@ sub bury {
                $self->in($q, 'dead'))
     {
         $self->count_attempt($q, $m);
-        $self->move($q, $m, $q->{dlq}, source => $q->{name});
+
+        if ($m->{overruns} && $m->{source}) {
+            push @{ $self->{gone} }, $m if $m->{token} ne '';
+            $self->remove($q, $m, 'expired');
+        } else {
+            $self->move($q, $m, $q->{dlq}, source => $q->{name});
+        }
     }
 }
 
@@ -314,7 +331,7 @@ sub give_back {
     my ($self, $m) = @_;
 
     $m->{count}--;
-    @$m{qw(token ends final reason)} = ('', undef, 0, undef);
+    @$m{qw(token ends final reason)} = ('', undef, $m->{overruns}, undef);
     delete @$m{qw(uncounted timeout)};
 }
 
