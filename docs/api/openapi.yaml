@@ -1325,7 +1325,7 @@ components:
           type: array
           items:
             type: object
-            description: In a delete by keys, an entry has key. It has messageId only with message_already_received.
+            description: In a delete by keys, an entry has key. It has messageId only with message_already_received, which names the key's newest received message, even if its unreceived message was deleted.
             required: [error]
             properties:
               messageId: {$ref: '#/components/schemas/Uuid'}

@@ -41,20 +41,22 @@ end)
 
 
 -- key_delete: deletes the unreceived messages of distinct keys.
--- remaining counts the visible messages.  An outcome is "+" for deleted, "-" for not
--- found, or the UUID of the key's latest message if that has been received.
+-- remaining counts the visible messages.  An outcome has "+" if a message was deleted,
+-- and then the UUID of the key's newest received message, if one is in the queue.  With
+-- neither, it is "-".
 -- Errors: NOQUEUE, ISFIFO.
--- Cost: O(keys * log delayed).
+-- Cost: O(keys * log delayed), and up to 100 lookups per key.
 KeyedCalls.key_delete = in_standard_queue(function(queue, args)
     local reply, ids = {}, {}
 
     for index, id in ipairs(KeyIndex.read(queue, args.keys)) do
         local is_unreceived, is_stored = KeyIndex.is_unreceived(queue, id)
+        local received = is_stored and not is_unreceived and id
+                         or KeyIndex.newest_earlier(queue, args.keys[index])
+        local uuid = received and MessageId.message_uuid(Entry.origin(queue, received))
 
         ids[#ids + 1] = is_unreceived and id or nil
-        reply[index] = is_unreceived and DELETED
-                       or is_stored and MessageId.message_uuid(Entry.origin(queue, id))
-                       or NOT_FOUND
+        reply[index] = is_unreceived and DELETED .. (uuid or '') or uuid or NOT_FOUND
     end
 
     if ids[1] then

@@ -1,6 +1,8 @@
 -- Job keys: a standard queue has at most one unreceived message per key.
 --
 --     root:jk:Q:G  hash: key → the id of its latest message
+--                        "\n" and key → the ids of the received messages that have
+--                        lost the key, oldest first.  Older nodes ignore or delete it.
 --
 -- A keyed message is always in the delayed stream, whose indexes tell whether it has
 -- been received.  Receives and acks never touch the hash, so a reader checks each
@@ -12,13 +14,15 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Lifetime = require('lib.project'), require('lib.lifetime')
 local Entry, Key = require('queue.entry'), require('queue.key')
 local Message, Moved = require('queue.message'), require('queue.moved')
-local Totals = require('queue.totals')
+local Receipt, Totals = require('queue.receipt'), require('queue.totals')
 local Overrun = require('queue.overrun')
 local call, try, find = redis.call, redis.pcall, string.find
 
 KeyIndex.PREFIX = 'k:'          -- of its member in the maintenance schedule
 
 local CURSOR = ''               -- the field of a cleanup in progress; no key is empty
+local EARLIER = '\n'            -- starts the field of a key's earlier messages
+local MAX_EARLIER = 100
 local CHECK_PERIOD = 240000     -- ms
 local STEP = 100                -- entries
 
@@ -55,7 +59,7 @@ function KeyIndex.read(queue, keys)
 end
 
 
--- fields is pairs of a key and its message's id.
+-- fields is pairs of a key and its message's id, or results of earlier_field().
 function KeyIndex.write(queue, fields)
     local hash = KeyIndex.hash(queue)
 
@@ -80,6 +84,46 @@ function KeyIndex.is_unreceived(queue, id)
     local delivery = call('HGET', queue[Key.deliveries], id)
 
     return delivery and find(delivery, '^[^:]*:0:') ~= nil, delivery ~= false
+end
+
+
+-- Returns the ids of a field's value that still have a delivery record.
+local function still_received(deliveries, value)
+    local ids, kept = Receipt.ids_of(value or ''), {}
+
+    for index, record in ipairs(Lib.call_with('HMGET', deliveries, ids) or ids) do
+        kept[#kept + 1] = record and ids[index] or nil
+    end
+
+    return kept
+end
+
+
+local function read_earlier(queue, key)
+    return still_received(queue[Key.deliveries],
+                          call('HGET', KeyIndex.hash(queue), EARLIER .. key))
+end
+
+
+-- Returns the field and value that record that a received message loses its key.
+function KeyIndex.earlier_field(queue, key, id)
+    local ids = read_earlier(queue, key)
+
+    ids[#ids + 1] = id
+
+    return EARLIER .. key, table.concat(ids, ' ', math.max(1, #ids - MAX_EARLIER + 1))
+end
+
+
+-- Returns the id of the newest message that has lost the key and is still in the queue.
+function KeyIndex.newest_earlier(queue, key)
+    local ids = read_earlier(queue, key)
+
+    for index = #ids, 1, -1 do
+        if not Overrun.has_expired(queue, ids[index]) then
+            return ids[index]
+        end
+    end
 end
 
 
@@ -115,16 +159,24 @@ KeyIndex.reschedule = schedule
 -- A received message keeps its entry, because the receive may still be undone.
 local function clean(root, suffix, hash, cursor)
     local page = call('HSCAN', hash, cursor, 'COUNT', STEP)
-    local fields, stale = page[2], {}
+    local fields, stale, keys, ids = page[2], {}, {}, {}
+    local deliveries = key_of(root, Key.deliveries, suffix)
 
     for index = 1, #fields, 2 do
-        local key, id = fields[index], fields[index + 1]
+        local field, value = fields[index], fields[index + 1]
 
-        if key ~= CURSOR and not call('ZSCORE', key_of(root, Key.delays, suffix), id)
-            and call('HEXISTS', key_of(root, Key.deliveries, suffix), id) == 0
-        then
-            stale[#stale + 1] = key
+        if string.sub(field, 1, 1) == EARLIER then
+            stale[#stale + 1] = not still_received(deliveries, value)[1] and field or nil
+        elseif field ~= CURSOR then
+            keys[#keys + 1], ids[#ids + 1] = field, value
         end
+    end
+
+    local scores = Lib.call_with('ZMSCORE', key_of(root, Key.delays, suffix), ids)
+    local records = Lib.call_with('HMGET', deliveries, ids)
+
+    for index, key in ipairs(keys) do
+        stale[#stale + 1] = not (scores[index] or records[index]) and key or nil
     end
 
     if page[1] == '0' then

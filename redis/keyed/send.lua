@@ -51,26 +51,33 @@ local function without_key(attributes)
 end
 
 
--- Returns key → { id } of its unreceived message.
+-- Returns key → { id } of its unreceived message, and the fields that record the
+-- received messages which lose their keys.
 local function find_holders(queue, messages)
-    local keys, holders = Lib.new_list(#messages), {}
+    local keys, holders, fields = Lib.new_list(#messages), {}, {}
 
     for _, message in ipairs(messages) do
         keys[#keys + 1] = message.job_key
     end
 
     for index, id in ipairs(keys[1] and KeyIndex.read(queue, keys) or keys) do
-        holders[keys[index]] = KeyIndex.is_unreceived(queue, id) and { id = id }
+        local is_unreceived, is_stored = KeyIndex.is_unreceived(queue, id)
+
+        if is_unreceived then
+            holders[keys[index]] = { id = id }
+        elseif is_stored then
+            Lib.append_pair(fields, KeyIndex.earlier_field(queue, keys[index], id))
+        end
     end
 
-    return holders
+    return holders, fields
 end
 
 
 -- Decides in order what becomes of the messages, without writing.  The result has
 -- those to store as fresh, those that they replace, and the bytes of their keys.
 function KeyedSend.look_up(queue, messages)
-    local holders = find_holders(queue, messages)
+    local holders, fields = find_holders(queue, messages)
     local fresh, replaced, bytes = Lib.new_list(#messages), {}, 0
 
     for _, message in ipairs(messages) do
@@ -93,7 +100,8 @@ function KeyedSend.look_up(queue, messages)
         fresh[#fresh + 1] = not message.kept and message or nil
     end
 
-    return { messages = messages, fresh = fresh, replaced = replaced, bytes = bytes }
+    return { messages = messages, fresh = fresh, replaced = replaced, bytes = bytes,
+             fields = fields }
 end
 
 
@@ -119,7 +127,7 @@ end
 -- Records the keys of the fresh messages, which got these ids, and only then deletes
 -- the replaced ones.  Returns the ids of all messages.
 function KeyedSend.remember(queue, keyed, fresh_ids)
-    local fields, replaced, ids = {}, {}, Lib.new_list(#keyed.messages)
+    local fields, replaced, ids = keyed.fields, {}, Lib.new_list(#keyed.messages)
 
     for index, message in ipairs(keyed.fresh) do
         message.id = fresh_ids[index]

@@ -926,6 +926,20 @@ $since_0_5{'job-keys'} = sub {
     };
 };
 
+$since_0_5{'job-key-taken-from-a-retry'} = sub {
+    my $queue = queue();
+
+    $queue->send({ body => 'retry', key => 'k' });
+    $queue->fail(3600, 'declined', $queue->receive);
+    $queue->send({ body => $_, key => 'k' }) for qw/first second/;
+
+    return sub {
+        is(expect($queue->post('/messages/delete', { keys => ['k'] }), 200)->{deleted}, 1,
+           'a cancel deletes the unreceived job');
+        is($queue->counts, '0 1 0', 'and leaves the retry');
+    };
+};
+
 $since_0_5{'parked-retries'} = sub {
     my $queue = queue(maxInFlightPerGroup => 1, retryPolicy => { delaysSeconds => [3600] });
     my ($id) = $queue->send(map { { body => $_, groupId => 'a' } } qw/parked waiting running/);

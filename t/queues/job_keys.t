@@ -85,12 +85,17 @@ subtest 'the first receive frees the key' => sub {
     is(marks(sent($queue, keep('b'), job('c'))), 'duplicate replaced', 'for sends too');
     is($queue->counts, '1 0 0', 'and its wait ends');
 
-    $queue->fail(600, 'no', $queue->receive);
+    my ($retry) = $queue->receive;
+
+    $queue->fail(600, 'no', $retry);
     is(marks(sent($queue, keep('d'))) . ' ' . $queue->counts, 'new 1 1 0',
        'a waiting retry does not hold it');
     is_deeply(cancel($queue, qw/k other k/),
-              { deleted => 1, remaining => 0, failed => [{ key => 'other', error => 'message_not_found' }] },
-              'a delete leaves the retry');
+              { deleted => 1, remaining => 0, failed => [
+                  { key => 'k', error => 'message_already_received', messageId => $retry->{messageId} },
+                  { key => 'other', error => 'message_not_found' }] },
+              'a delete names the retry');
+    is($queue->counts, '0 1 0', 'and leaves it');
     sent($queue, job('e'));
     $queue->post('/purge');
     is(marks(sent($queue, keep('f'))), 'new', 'a purge frees it');
@@ -259,6 +264,25 @@ subtest 'concurrent sends and receives' => sub {
     }
 };
 
+subtest 'repeated cancels name every received job, newest first' => sub {
+    for my $project (qw{o/p o/disk o/compress}) {
+        my $queue = queue(project => $project, maxInFlightPerGroup => 5);
+        my @held = map { sent($queue, job('x' x 2000, groupId => 'g')); $queue->receive } 1 .. 4;
+
+        $queue->fail(600, 'no', $held[0]);
+        $queue->ack($held[1]);
+        $queue->postpone(600, $held[2]);
+
+        for my $id (map { $_->{messageId} } @held[3, 2, 0]) {
+            is(cancel($queue, 'k')->{failed}[0]{messageId}, $id, "$project: the next job");
+            $queue->post('/messages/delete', { messageIds => [$id] });
+        }
+
+        is(cancel($queue, 'k')->{failed}[0]{error} . ' ' . $queue->counts,
+           'message_not_found 0 0 0', 'until none is left');
+    }
+};
+
 subtest 'queuectl' => sub {
     my $queue = queue(name => 'cli');
     my $cli = NgxQueues::Cli->new(server => $server);
@@ -275,6 +299,9 @@ subtest 'queuectl' => sub {
     like($run->(qw/messages get cli --job-key k/), qr/^3 .*no unreceived message/, 'not found');
     like($run->(qw/messages delete cli --job-key k --yes/),
          qr/^1 .*queuectl messages delete cli $running->{messageId}/s, 'a received message');
+    $run->(qw/send cli d --job-key k/);
+    like($run->(qw/messages delete cli --job-key k --job-key z --yes/),
+         qr/^1 .*1 message deleted.*delete cli $running->{messageId}/s, 'also beside a deleted one');
     like($run->($lines, qw/send cli --jsonl/), qr/^0 .*add --if-exists/s, 'a line with a key warns');
     is($queue->counts, '2 1 0', 'and replaces nothing');
     $run->($lines, qw/send cli --jsonl --if-exists replace/);

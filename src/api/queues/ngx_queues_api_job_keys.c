@@ -191,11 +191,19 @@ static void
 ngx_queues_api_key_failure(ngx_queues_json_t *out, ngx_str_t *key,
     ngx_str_t *outcome)
 {
+    ngx_str_t  id;
+
     ngx_queues_json_object(out, NULL);
     ngx_queues_json_string(out, "key", key);
 
-    if (outcome->len == NGX_QUEUES_BASE_UUID_LEN) {
-        ngx_queues_json_string(out, "messageId", outcome);
+    if (outcome->len >= NGX_QUEUES_BASE_UUID_LEN) {
+
+        /* the id follows a "+" if another message of the key was deleted */
+
+        id.len = NGX_QUEUES_BASE_UUID_LEN;
+        id.data = outcome->data + outcome->len - id.len;
+
+        ngx_queues_json_string(out, "messageId", &id);
         ngx_queues_json_cstring(out, "error", "message_already_received");
 
     } else {
@@ -232,7 +240,7 @@ ngx_queues_api_keys_deleted(ngx_queues_api_t *api,
     n = ngx_min(list->n, reply->outcomes.nelts);
 
     for (deleted = 0, i = 0; i < n; i++) {
-        deleted += ngx_queues_text_is(&outcomes[i], "+");
+        deleted += (outcomes[i].len > 0 && outcomes[i].data[0] == '+');
     }
 
     ngx_queues_api_begin(api, &out, 0);

@@ -78,8 +78,9 @@ queuectl_by_key_failed(queuectl_t *q, queuectl_span_t item)
     rc = QUEUECTL_NOT_FOUND;
 
     if (cJSON_HasObjectItem(failure, "messageId")) {
-        queuectl_error("the message with the key \"%s\" has been received; to "
-                       "stop its retries, use: queuectl messages delete %s %s",
+        queuectl_error("a message with the key \"%s\" has been received; to "
+                       "stop its retries, run \"queuectl messages delete %s "
+                       "%s\", and then repeat this command",
                        key, q->arguments[0],
                        queuectl_shown(failure, "messageId"));
         rc = QUEUECTL_FAILED;
@@ -128,7 +129,7 @@ queuectl_by_key_delete(queuectl_t *q)
     size_t             n = 0;
     long long          deleted = 0;
     queuectl_buf_t     body = { 0 };
-    queuectl_exit_e    rc;
+    queuectl_exit_e    rc, failure;
     queuectl_span_t    failed, item = { 0 };
     queuectl_answer_t  a = { 0 };
 
@@ -152,7 +153,11 @@ queuectl_by_key_delete(queuectl_t *q)
         failed = queuectl_json_get(a.json, "failed");
 
         while (queuectl_json_next(failed, &item)) {
-            rc = queuectl_by_key_failed(q, item);
+            failure = queuectl_by_key_failed(q, item);
+
+            /* "not found" must not hide a job that can still run */
+
+            rc = (rc == QUEUECTL_FAILED) ? rc : failure;
         }
     }
 

@@ -359,7 +359,7 @@ my %steps = (
         my $key = pick(@KEYS);
         my ($holder) = holder_of($key);
 
-        die "$key is cancelled wrongly\n" if (f('key_delete', "q$queue", $key)->[1] eq '+') != !!$holder;
+        die "$key is cancelled wrongly\n" if (f('key_delete', "q$queue", $key)->[1] =~ /\A\+/) != !!$holder;
         delete $messages{ $holder->{body} } if $holder;
     },
     receive => sub { receive(pick(1, 1, 1, 2, 3, 10)) },

@@ -75,4 +75,24 @@ $queue = create('other');
 like(send_by('send_standard', "q$queue", 0, { job_keys => $_ }, 'a', ''), qr/^QUEUES ARGUMENT/,
      'a malformed option') for "ra\nrb\n", 'ra', "xa\n", "r\n";
 
+subtest 'received jobs that have lost their key' => sub {
+    $queue = create('earlier');
+
+    my @held = map { replace($queue, 0, 'k'); receive_from($queue, 1, 3000) } 1 .. 103;
+    my $earlier = sub { $r->call('HGET', key('jk', $queue, 1), "\nk") };
+
+    is($earlier->(), join(' ', map { $_->{id} } @held[2 .. 101]), 'the newest 100 are recorded');
+    settle($queue, undef, @held[0 .. 100]);
+    replace($queue, 0, 'k', 1 .. 9);
+    is($earlier->(), "$held[101]{id} $held[102]{id}", 'a send drops the finished ones');
+    settle($queue, undef, $held[102], receive_from($queue, 10));
+    five_minutes();
+    is(entries($queue), 1, 'a cleanup keeps the record');
+    is(length f('key_delete', "q$queue", 'k')->[1], 36, 'so a cancel names the job');
+    replace($queue, 3000, 'other');
+    settle($queue, undef, $held[101]);
+    five_minutes();
+    is($earlier->(), undef, 'until that has finished');
+};
+
 done_testing;
