@@ -71,14 +71,17 @@ end
 
 
 -- Returns whether a message is in the queue and unreceived, and whether it is in the
--- queue at all.  A receive that was undone leaves a receive count of 0.
+-- queue at all; then its score in Key.delays, if any.  A receive that was undone leaves
+-- a receive count of 0.
 function KeyIndex.is_unreceived(queue, id)
     if not id or Overrun.has_expired(queue, id) then
         return false, false
     end
 
-    if call('ZSCORE', queue[Key.delays], id) then
-        return true, true
+    local score = call('ZSCORE', queue[Key.delays], id)
+
+    if score then
+        return true, true, tonumber(score)
     end
 
     local delivery = call('HGET', queue[Key.deliveries], id)

@@ -8,7 +8,8 @@
 --     i   The new message, which is imported, is stored without its key.
 
 local KeyedSend = ...
-local Lib = require('lib.lib')
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Key = require('queue.key')
 local KeyIndex, Groups = require('keyed.index'), require('groups.groups')
 local gmatch, gsub = string.gmatch, string.gsub
 
@@ -51,8 +52,8 @@ local function without_key(attributes)
 end
 
 
--- Returns key → { id } of its unreceived message, and the fields that record the
--- received messages which lose their keys.
+-- Returns key → { id, score } of its unreceived message, and the fields that record
+-- the received messages which lose their keys.
 local function find_holders(queue, messages)
     local keys, holders, fields = Lib.new_list(#messages), {}, {}
 
@@ -61,10 +62,10 @@ local function find_holders(queue, messages)
     end
 
     for index, id in ipairs(keys[1] and KeyIndex.read(queue, keys) or keys) do
-        local is_unreceived, is_stored = KeyIndex.is_unreceived(queue, id)
+        local is_unreceived, is_stored, score = KeyIndex.is_unreceived(queue, id)
 
         if is_unreceived then
-            holders[keys[index]] = { id = id }
+            holders[keys[index]] = { id = id, score = score }
         elseif is_stored then
             Lib.append_pair(fields, KeyIndex.earlier_field(queue, keys[index], id))
         end
@@ -105,9 +106,30 @@ function KeyedSend.look_up(queue, messages)
 end
 
 
+-- Returns the ready time that puts a message in the place of the one that it replaces,
+-- if that one is visible.  Otherwise a key that is sent often would never reach the
+-- front of a backlog.
+local function inherited_ready_time(queue, replaced)
+    local score, now = replaced.score, Context.now()
+
+    if not replaced.id then             -- a message of the same send
+        return replaced.ready_at
+    elseif score then
+        return score > 0 and score <= now and score
+    end
+
+    -- Its receive was undone, so it had reached the front.
+    local deadline = tonumber(redis.call('ZSCORE', queue[Key.deadlines], replaced.id))
+
+    return deadline and deadline <= now
+           and Lib.earlier(Lib.sent(replaced.id),
+                           Lib.first_score(queue[Key.delays], '(1')) - 1
+end
+
+
 -- Sends the undelayed keyed messages to the delayed stream too: into their group,
 -- or with a delay of 0.  Returns whether any must enter a group.
-function KeyedSend.place(messages, is_fair)
+function KeyedSend.place(queue, messages, is_fair)
     local has_group = false
 
     for _, message in ipairs(messages) do
@@ -116,6 +138,8 @@ function KeyedSend.place(messages, is_fair)
                 has_group = true
             else
                 message.delay = 0
+                message.ready_at = message.replaces and not is_fair
+                                   and inherited_ready_time(queue, message.replaces)
             end
         end
     end

@@ -95,4 +95,24 @@ subtest 'received jobs that have lost their key' => sub {
     is($earlier->(), undef, 'until that has finished');
 };
 
+subtest 'the place of a replacement' => sub {
+    my $undo = sub { f('undo', $queue, 1, @{$_}{qw/token id/}) for receive_from($queue, 1) };
+
+    for (['a b c', 'that of a visible job', sub { replace($queue, 0, 'b') for 1, 2 }],
+         ['a b c', 'also twice in one send', sub { replace($queue, 0, qw/b b/) }],
+         ['a b c', 'or after an undone receive', sub { $undo->(); replace($queue, 0, 'a') }],
+         ['a c b', 'not with a delay', sub { replace($queue, 1, 'b') }],
+         ['a c b', 'nor that of a delayed job', sub { replace($queue, $_, 'b') for 60, 0 }])
+    {
+        my ($expected, $name, $steps) = @$_;
+
+        $queue = create('place' . serial());
+        replace($queue, 0, $_), advance(1) for qw/a b c/;
+        $steps->();
+        advance(1);
+        sound('consistent');
+        is(join(' ', map { $_->{body} } receive_from($queue, 10)), $expected, $name);
+    }
+};
+
 done_testing;
