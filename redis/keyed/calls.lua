@@ -47,7 +47,7 @@ end)
 -- Errors: NOQUEUE, ISFIFO.
 -- Cost: O(keys * log delayed), and up to 100 lookups per key.
 KeyedCalls.key_delete = in_standard_queue(function(queue, args)
-    local reply, ids = {}, {}
+    local reply, ids, freed_keys = {}, {}, {}
 
     for index, id in ipairs(KeyIndex.read(queue, args.keys)) do
         local is_unreceived, is_stored = KeyIndex.is_unreceived(queue, id)
@@ -56,12 +56,14 @@ KeyedCalls.key_delete = in_standard_queue(function(queue, args)
         local uuid = received and MessageId.message_uuid(Entry.origin(queue, received))
 
         ids[#ids + 1] = is_unreceived and id or nil
+        freed_keys[#freed_keys + 1] = is_unreceived and args.keys[index] or nil
         reply[index] = is_unreceived and DELETED .. (uuid or '') or uuid or NOT_FOUND
     end
 
     if ids[1] then
         Message.can_drop(queue)
         KeyIndex.drop(queue, ids)
+        call('HDEL', KeyIndex.hash(queue), unpack(freed_keys))
     end
 
     return { (Count.counts(queue, Context.now())), unpack(reply) }

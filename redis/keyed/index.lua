@@ -12,6 +12,7 @@
 local KeyIndex = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Lifetime = require('lib.project'), require('lib.lifetime')
+local Report = require('lib.report')
 local Entry, Key = require('queue.entry'), require('queue.key')
 local Message, Moved = require('queue.message'), require('queue.moved')
 local Receipt, Totals = require('queue.receipt'), require('queue.totals')
@@ -23,12 +24,19 @@ KeyIndex.PREFIX = 'k:'          -- of its member in the maintenance schedule
 local CURSOR = ''               -- the field of a cleanup in progress; no key is empty
 local EARLIER = '\n'            -- starts the field of a key's earlier messages
 local MAX_EARLIER = 100
-local CHECK_PERIOD = 240000     -- ms
-local STEP = 100                -- entries
+local STEP = 250                -- entries
+
+-- ms until maintenance checks the hash
+local AFTER_SEND = 1000
+local BUSY_PERIOD = 5000        -- while many messages can leave
+local IDLE_PERIOD = 240000
 
 -- A cleanup starts at so many entries per delayed message, so it deletes at least a
 -- fifth of those that it reads.
 local EXCESS = 1.25
+local KEYS_PER_STEP = STEP / 5  -- so one step per so many new keys keeps up with them
+
+local new_keys, remember_new_keys = Lib.bounded_cache(1000)     -- by hash
 
 
 -- suffix is "Q:G".
@@ -48,7 +56,7 @@ end
 
 
 local function schedule(root, suffix)
-    try('ZADD', Project.agenda(root), 'LT', Lib.text(Context.now() + CHECK_PERIOD),
+    try('ZADD', Project.agenda(root), 'LT', Lib.text(Context.now() + AFTER_SEND),
         KeyIndex.PREFIX .. suffix)
 end
 
@@ -194,9 +202,9 @@ local function clean(root, suffix, hash, cursor)
 end
 
 
--- Maintenance: deletes stale entries.  Returns when to come again, or nothing.  It
--- reads no descriptor, so it also cleans up after an older node's purge or delete.
-function KeyIndex.tend(root, suffix, now)
+-- Runs a step of a cleanup, if one is needed.  Returns the number of stored messages
+-- and whether more steps follow, or nothing if the hash is gone.
+local function clean_excess(root, suffix)
     local hash = key_of(root, 'jk', suffix)
     local entries = call('HLEN', hash)
     local stored = call('XLEN', key_of(root, Key.delayed, suffix))
@@ -208,5 +216,40 @@ function KeyIndex.tend(root, suffix, now)
 
     local cursor = call('HGET', hash, CURSOR) or entries > EXCESS * stored and '0'
 
-    return cursor and clean(root, suffix, hash, cursor) and now or now + CHECK_PERIOD
+    return stored, cursor and clean(root, suffix, hash, cursor)
+end
+
+
+-- Follows a send of count keys.  Stale entries can fill a small project before
+-- maintenance comes, so its sends take part in the cleanup.
+function KeyIndex.clean_after_send(queue, count)
+    if not (Context.limit and Context.limit.memory) then
+        return
+    end
+
+    local hash = KeyIndex.hash(queue)
+
+    count = count + (new_keys[hash] or 0)
+    remember_new_keys(hash, count % KEYS_PER_STEP)
+
+    for _ = 1, count / KEYS_PER_STEP do
+        Report.attempt(clean_excess, queue.root, suffix_of(queue))
+    end
+end
+
+
+-- Maintenance: deletes stale entries.  Returns when to come again, or nothing.  It
+-- reads no descriptor, so it also cleans up after an older node's purge or delete.
+function KeyIndex.tend(root, suffix, now)
+    local stored, has_more = clean_excess(root, suffix)
+
+    if has_more or not stored then
+        return stored and now
+    end
+
+    -- Acks do not report that entries have become stale.
+    local due_later = call('ZCOUNT', key_of(root, Key.delays, suffix),
+                           Lib.text(now + IDLE_PERIOD), '+inf')
+
+    return now + (stored - due_later >= STEP and BUSY_PERIOD or IDLE_PERIOD)
 end

@@ -173,6 +173,8 @@ function KeyedSend.remember(queue, keyed, fresh_ids)
         KeyIndex.drop(queue, replaced)
     end
 
+    KeyIndex.clean_after_send(queue, #fields / 2)
+
     for index, message in ipairs(keyed.messages) do
         ids[index] = (message.kept or message).id
     end

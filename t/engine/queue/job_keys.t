@@ -115,4 +115,42 @@ subtest 'the place of a replacement' => sub {
     }
 };
 
+subtest 'the keys of finished jobs leave within seconds' => sub {
+    my $entries_after = sub { advance($_[0]); tend(); entries($queue) };
+
+    $queue = create('bulk', dlq => create('dead'), mrc => 1);
+    replace($queue, 3000, qw/later cancelled/);
+    f('key_delete', "q$queue", 'cancelled');
+    is(entries($queue), 1, 'after a cancel');
+
+    replace($queue, 0, 1 .. 100);
+    settle($queue, undef, receive_from($queue, 100));
+    is($entries_after->(1), 1, 'after a send');
+
+    replace($queue, 0, 1 .. 1000);
+    is($entries_after->(1), 1001, 'a backlog keeps its keys');
+    settle($queue, undef, receive_from($queue, 100)) for 1 .. 6;
+    is($entries_after->(5), 401, 'until it is acknowledged');
+    receive_from($queue, 100, 1) for 1 .. 4;
+    $entries_after->(1);
+    is($entries_after->(5), 1, 'or dead-lettered');
+    is($r->call('ZSCORE', "$root:t", "k:$queue:1"), now_ms() + 240_000,
+       'scheduled jobs need no frequent checks');
+};
+
+subtest 'a burst does not fill a project before maintenance comes' => sub {
+    local $NgxQueues::Functions::limit = 262_144;
+
+    $r->call('FLUSHALL');
+    $queue = create('limited');
+
+    for my $batch (1 .. 400) {
+        replace($queue, 0, map { sprintf '%050d%02d', $batch, $_ } 1 .. 10);
+        settle($queue, undef, receive_from($queue, 10));
+        advance(0.002);
+    }
+
+    cmp_ok(entries($queue), '<', 100, 'the sends delete stale entries');
+};
+
 done_testing;
