@@ -35,7 +35,7 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
     cli/triage cli/retries gates/failover gates/nodes gates/redis \
     pubsub/push_rejected push/breaker enqueue/declared_failures \
     redis/loss_history redis/background_errors config/slow_reload \
-    redis/wrong_server)
+    redis/wrong_server push/distant_messages)
 
 # "make test": the main path of every feature, and the files that check more
 # without sanitizers (secret_memory, body_limits and queen/metrics).
@@ -58,7 +58,7 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     queen/dlq queen/metrics queen/tx queen/walkthrough \
     queues/dead_letters queues/deduplication queues/failing_jobs \
     queues/failure_reasons queues/fifo \
-    queues/groups queues/import queues/job_keys queues/max_backlog \
+    queues/groups queues/import queues/job_costs queues/job_keys queues/max_backlog \
     queues/pause queues/peek \
     queues/queues queues/receipts queues/receive queues/receive_ack \
     queues/redrive queues/retries queues/schedule queues/send queues/send_calls \

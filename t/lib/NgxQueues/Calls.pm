@@ -6,7 +6,7 @@ package NgxQueues::Calls;
 #     my $calls = NgxQueues::Calls->new($s->redis);
 #     my @settled = $calls->seen('push_settle');      all until now, in order
 #
-# A call: name, at (seconds), key, args (a list).
+# A call: name, at (seconds), key, args (a list), commands (how many it ran).
 
 use strict;
 use warnings;
@@ -47,6 +47,7 @@ sub collect {
     my ($self, $monitor, $redis) = @_;
 
     my $mark = 'mark ' . ++$marks;
+    my $call;
 
     $redis->call('PING', $mark);
 
@@ -55,13 +56,20 @@ sub collect {
 
         last if $line =~ /\] "PING" "$mark"\z/;
 
+        if ($line =~ /^\S+ \[\d+ lua\]/) {
+            $call->{commands}++ if $call;
+            next;
+        }
+
+        undef $call;
+
         my ($at, $words) = $line =~ /^([\d.]+) \[[^\]]*\] "FCALL" (.*)\z/ or next;
         my ($function, undef, $key, @args) = map { s/\\(.)/$1/gr }
             $words =~ /"((?:[^"\\]|\\.)*)"/g;
 
-        push @{ $self->{calls} }, {
+        push @{ $self->{calls} }, $call = {
             name => $function =~ s/^ngxq_[0-9a-f]+_//r,
-            at => $at, key => $key, args => \@args,
+            at => $at, key => $key, args => \@args, commands => 0,
         };
     }
 }
