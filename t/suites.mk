@@ -62,7 +62,7 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     queues/pause queues/peek \
     queues/queues queues/receipts queues/receive queues/receive_ack \
     queues/redrive queues/retries queues/schedule queues/send queues/send_calls \
-    queues/visibility queues/waiters \
+    queues/starvation queues/visibility queues/waiters \
     redis/cluster_coalescing redis/failover redis/full redis/modes redis/tls \
     replies/pull replies/push schedule/runs \
     source/build source/format \
@@ -84,7 +84,7 @@ endif
 
 CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/receipts queues/waiters queues/wake_ups queues/failed_node \
-    queues/redrive queen/tx queen/walkthrough \
+    queues/mixed_jobs queues/redrive queen/tx queen/walkthrough \
     pubsub/snapshots pubsub/grpc_calls push/location sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
     queues/job_keys queues/groups replies/nodes replies/pull backlog/same_results \

@@ -23,24 +23,23 @@ use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-our @EXPORT = qw/job_server job_queue receive_request failure_request/;
+our @EXPORT = qw/job_server job_server_options job_queue receive_request failure_request/;
 
 my $projects = 0;
 
 # Without reuseport, a few workers would accept all connections.
 
-sub job_server {
-    my (%options) = @_;
-
+sub job_server_options {
     my $port = free_port();
 
-    return NgxQueues::Server->new(
+    return (
         consumer_port => $port,
         http => 'queues_history off; queues_push off; queues_redis_timeout 60s;'
                 . ' keepalive_timeout 10m;',
-        server => "listen 127.0.0.1:$port reuseport; location = /pid { return 200 \$pid; }",
-        %options);
+        server => "listen 127.0.0.1:$port reuseport; location = /pid { return 200 \$pid; }");
 }
+
+sub job_server { return NgxQueues::Server->new(job_server_options(), @_) }
 
 # Each queue has its own project, and so its own maintenance.
 
