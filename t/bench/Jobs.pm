@@ -9,6 +9,7 @@ use warnings;
 use List::Util qw/max pairkeys sum/;
 
 use Bench;
+use Compare;
 use Figures;
 use JobSetup;
 
@@ -18,12 +19,17 @@ my @WORKLOADS = (
     jobsdelay  => { title => 'Delayed', delay => 1 },
     jobsretry  => { title => 'Fails once', failOnce => 1, backoff => 1 },
     jobssteady => { title => '100 per second', rate => 100 },
+    jobssteadydelay => { title => 'Delayed, 100 per second', rate => 100,
+                         delay => 1 },
+    jobssteadyretry => { title => 'Fails once, 100 per second', rate => 100,
+                         failOnce => 1, backoff => 1 },
 );
 my %WORKLOADS = @WORKLOADS;
 
-my @SETUPS = qw/bullmq minimal-1 minimal-8 example-1 example-8/;
+my @SETUPS = qw/bullmq minimal-1 minimal-8 loop-1 loop-8 example-1 example-8/;
 
 my %results;                    # part => setup => figure => median per job
+my %rounds;                     # part => setup => the figures of each round
 
 sub parts {
     my @compared = map {
@@ -38,6 +44,10 @@ sub parts {
 
 sub jobs { return $ENV{BENCH_JOBS} || 1500 }
 
+# A round's ratio to BullMQ varies by 0.2 or more, so three rounds are too few.
+
+sub round_count { return $ENV{BENCH_ROUNDS} || 5 }
+
 sub selected {
     my @names = @_;
 
@@ -47,21 +57,26 @@ sub selected {
 }
 
 # The setups take turns, so that a change in the machine's speed affects all.
-# A round at a fixed rate lasts a millisecond per job of BENCH_JOBS.
+# A round at a fixed rate lasts a millisecond per job of BENCH_JOBS. If its jobs
+# wait for a second, it lasts twice as long, so that most fall due during the sends.
 
 sub measure {
     my ($part, $names, %workload) = @_;
 
     my ($title, $rate) = delete @workload{qw/title rate/};
-    my $count = $rate ? max(1, int(jobs() * $rate / 1000)) : jobs();
+    my $milliseconds = jobs() * ($workload{delay} || $workload{failOnce} ? 2 : 1);
+    my $count = $rate ? max(1, int($milliseconds * $rate / 1000)) : jobs();
     my @setups = map { JobSetup->new($_, %workload) } selected(@$names);
     my %runs;
 
     $_->run(jobs()) for @setups;
 
-    for (1 .. rounds) {
-        push @{ $runs{ $_->{name} } }, $_->run($count, $rate) for @setups;
+    for my $round (1 .. round_count()) {
+        push @{ $runs{ $_->{name} } }, $_->run($count, $rate)
+            for $round % 2 ? @setups : reverse @setups;
     }
+
+    $rounds{$part} = \%runs;
 
     for my $name (selected(@$names)) {
         my $result = $results{$part}{$name} = {};
@@ -150,14 +165,17 @@ sub ratio_table {
     my @rows;
 
     for my $line (['Redis CPU', 'redis', 'minimal'],
+                  ['Redis CPU, one receive loop', 'redis', 'loop'],
                   ['All CPU, minimal client', 'all', 'minimal'],
+                  ['All CPU, one receive loop', 'all', 'loop'],
                   ['All CPU, example worker', 'all', 'example'])
     {
         my ($title, $figure, $client) = @$line;
 
         for my $setup (selected("$client-1", "$client-8")) {
-            my @ratios = map { $_->{$setup}{$figure} / $_->{bullmq}{$figure} }
-                             @results{@parts};
+            my @ratios = map {
+                Compare::paired_ratio(sub { $_[0]{$figure} }, @$_{ $setup, 'bullmq' })
+            } @rounds{@parts};
             my $mean = exp(sum(map { log } @ratios) / @ratios);
             my $label = "$title, " . workers_of($setup);
 
@@ -168,7 +186,8 @@ sub ratio_table {
         }
     }
 
-    return table('CPU per job ÷ BullMQ ' . JobSetup::bullmq_version(),
+    return table('CPU per job ÷ BullMQ ' . JobSetup::bullmq_version()
+                 . ', median of ' . round_count() . ' rounds',
         ['', (map { $WORKLOADS{$_}{title} } @parts), 'Geometric mean'], @rows);
 }
 

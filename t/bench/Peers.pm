@@ -170,16 +170,33 @@ sub latency {
                                   warm_up => 100);
 
     Brokers::stop();
-
-    for my $mode (grep { $runs->{$_} } @MODES) {
-        publish(sprintf("$LABEL{$mode}, at %d/s: p50, p99", 1, $rates{$mode}),
-                \@brokers, map {
-            sprintf '%.2f, %.2f ms', Compare::median_of('p50', $_),
-                    Compare::median_of('p99', $_)
-        } @{ $runs->{$mode} });
-    }
+    publish_latency($_, "at $rates{$_}/s", \@brokers, $runs)
+        for grep { $runs->{$_} } @MODES;
 
     return;
+}
+
+# With one request at a time, the latency includes no queueing.
+
+sub lone_latency {
+    my @brokers = brokers();
+    my $runs = Compare::alternate(\@brokers, connections => 1, rounds => 3 * rounds,
+                                  messages => $Compare::MESSAGES / 10);
+
+    Brokers::stop();
+    publish_latency($_, 'one connection', \@brokers, $runs)
+        for grep { $runs->{$_} } @MODES;
+
+    return;
+}
+
+sub publish_latency {
+    my ($mode, $load, $brokers, $runs) = @_;
+
+    return publish(sprintf("$LABEL{$mode}, %s: p50, p99", 1, $load), $brokers, map {
+        sprintf '%.2f, %.2f ms', Compare::median_of('p50', $_),
+                Compare::median_of('p99', $_)
+    } @{ $runs->{$mode} });
 }
 
 sub summary {

@@ -70,16 +70,19 @@ function httpProducers() {
   }
 }
 
-async function consume() {
+/** @param {number} maxMessages */
+async function consume(maxMessages) {
   const post = connect()
   let ack = []
 
   for (;;) {
     const { messages, ackResults } =
-      await post(`${QUEUE}/messages/receive`, { ack, maxMessages: batch, waitSeconds: 20 })
+      await post(`${QUEUE}/messages/receive`, { ack, maxMessages, waitSeconds: 20 })
 
     for (const { error } of ackResults) if (error) throw new Error(`ack: ${error}`)
     ack = []
+
+    const failures = []
 
     for (const message of messages) {
       const { receiptHandle } = message
@@ -88,18 +91,25 @@ async function consume() {
         handleMessage(message)
         ack.push(receiptHandle)
       } catch (error) {
-        await post("/v1/receipts/visibility", {
-          entries: [{ receiptHandle, visibilityTimeoutSeconds: 0, reason: String(error) }],
-        })
+        failures.push({ receiptHandle, visibilityTimeoutSeconds: 0, reason: String(error) })
       }
     }
+
+    if (failures.length > 0) await post("/v1/receipts/visibility", { entries: failures })
   }
 }
 
 /** @type {Record<string, () => Send>} Each starts its consumers. */
 const clients = {
   minimal() {
-    for (let i = 0; i < consumers; i++) consume()
+    for (let i = 0; i < consumers; i++) consume(batch)
+
+    return httpProducers()
+  },
+
+  // Ten job slots share one receive loop, as those of a BullMQ worker share a connection.
+  loop() {
+    for (let slots = consumers * batch; slots > 0; slots -= 10) consume(Math.min(slots, 10))
 
     return httpProducers()
   },
