@@ -212,4 +212,33 @@ subtest 'no needless follow-up' => sub {
 
 sound('the state is consistent');
 
+subtest 'the timer' => sub {
+    my $queue = waited_on();
+    my $looks = sub { join ' ', map { receive($queue, "20 $_")->[3] } @_ };
+
+    for (1 .. 5) {
+        send_standard("q$queue", 1, 1, '"x"', '');
+        advance(0.1);
+    }
+
+    is($looks->(qw/a b c/), '500 500 500', 'every worker waits for a distant message');
+    advance(0.4);
+    is($looks->(qw/a b c a/), '100 250 250 100', 'only one for a near message');
+    advance(0.1);
+    is($looks->('a more', 'b'), '100 250', 'it keeps the timer while it has long polls');
+    is(notified(), '', 'without a notification');
+
+    advance(0.1);
+    receive($queue, '20 a last');
+    is(notified(), 'b', 'its last one wakes the next worker');
+    f('wake_next', $queue);
+    is(notified(), 'c', 'which can pass that on, although nothing is due');
+    is($looks->(qw/a c a/), '100 100 250', 'until one takes the timer');
+
+    advance(0.2);
+    f('receive_many', "\5\5", map { ("q$queue", 1, '', "20 c $_", ++$serial) } qw/more last/);
+    is(notified(), 'a', 'coalesced long polls hand it over too');
+    is($looks->('a', ''), '100 100', 'a caller without a name keeps its own');
+};
+
 done_testing;

@@ -327,10 +327,13 @@ sub _agenda {
         push @p, "no message, told as of $c->{count}[18] s";
     }
 
+    # REVISIT of maintain.lua, which applies to standard queues
+    my $revisit = (split /:/, $h->{s})[4] =~ /^s/ ? 1000 : 0;
+
     for my $key ($dead ? qw(f b) : ()) {
         my $first = $r->call('ZRANGEBYSCORE', "$root:$key:$q:$gen", 0, '+inf',
                              'WITHSCORES', 'LIMIT', 0, 1);
-        $latest{"an end in $key"} = $first->[1] if @$first;
+        $latest{"an end in $key"} = $first->[1] + $revisit if @$first;
     }
 
     $latest{'the keys of deduplication'} = ($h->{dw} + 2) * 300_000

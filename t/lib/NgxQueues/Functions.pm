@@ -22,7 +22,7 @@ our @EXPORT = qw($r $lib $root $clock f named members hints uuid new_queue creat
                  put take token ack visibility bodies count_of counts key sound
                  waits waiting retention hot soon serial folder address put_fifo
                  take_fifo moved peek tend advance now_ms now_s save_data
-                 restore_data send_by send_standard send_fifo lifetime);
+                 restore_data send_by send_standard send_fifo lifetime messages_of);
 
 our ($r, $lib, $clock);         # the connection, the library's name, the clock
 our $root = 'ngxq:{acme/shop}';
@@ -189,6 +189,10 @@ sub take {
 
     return ([ @$reply[0 .. 3], $reply->[4] =~ /^(\d+)/ ], _standard($reply));
 }
+
+# The messages of a standard queue's reply, as take() returns them.
+
+sub messages_of { _standard(@_) }
 
 sub _standard {
     my ($reply) = @_;

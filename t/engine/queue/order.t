@@ -1,0 +1,99 @@
+#!/usr/bin/perl
+
+# The cases of the order of delivery that order_model.t does not reach.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Functions;
+use NgxQueues::Groups qw/send_to send_keyed receive_from settle/;
+
+NgxQueues::Functions::start();
+
+# Returns the bodies of so many receives.  The job "_0" always fails.
+
+sub work {
+    my ($queue, $receives, $size) = @_;
+
+    my @bodies;
+
+    for (1 .. $receives) {
+        for my $message (receive_from($queue, $size // 1)) {
+            push @bodies, $message->{body};
+            settle($queue, $message->{body} eq '_0' ? 0 : undef, $message);
+        }
+
+        advance(0.002);
+    }
+
+    return "@bodies";
+}
+
+# Returns a queue whose scheduled jobs have just fallen due, behind a backlog that
+# send_backlog($queue) sends.
+
+sub behind_backlog {
+    my ($retention, $send_backlog, @settings) = @_;
+
+    my $queue = create('q' . serial(), ret => $retention, @settings);
+
+    send_to($queue, 3600, qw/_901 _902/);
+    advance(3590);
+    $send_backlog->($queue);
+    advance(10);
+
+    return $queue;
+}
+
+sub plain_jobs { return send_to($_[0], 0, qw/_1 _2 _3/) }
+
+subtest 'scheduled jobs behind a backlog' => sub {
+    is(work(behind_backlog(7200, \&plain_jobs), 5), '_1 _2 _3 _901 _902',
+       'wait if half of their retention is left');
+    is(work(behind_backlog(3660, \&plain_jobs), 5), '_901 _1 _902 _2 _3',
+       'otherwise go first, but not twice in a row');
+    is(work(behind_backlog(3660, \&plain_jobs), 1, 10), '_901 _902 _1 _2 _3',
+       'and once each in a batch');
+    is(work(behind_backlog(3660, \&plain_jobs, fg => 1), 5), '_901 _902 _1 _2 _3',
+       'a fair queue goes by their send time');
+
+    my $queue = behind_backlog(3660, sub {
+        send_to($_[0], 0, map { "_$_" } 1 .. 50);
+
+        for my $number (101 .. 200) {
+            advance(0.002);
+            send_keyed($_[0], 0, ["_$number", "r$number"]);
+        }
+    });
+
+    is(work($queue, 8), '_1 _2 _3 _4 _901 _5 _902 _6', 'they are found behind 100 keyed jobs');
+
+    $queue = behind_backlog(3660, sub { send_to($_[0], 0, '_0'); work($_[0], 1); plain_jobs(@_) });
+    advance(1);
+    is(work($queue, 7), '_0 _1 _901 _2 _902 _3 _0', 'a failing job does not keep them waiting');
+    sound('the invariants hold');
+};
+
+subtest 'a failing job, while the first waiting job keeps changing' => sub {
+    my $queue = create('replaced');
+
+    send_to($queue, 0, '_0');
+    work($queue, 1);
+    is(join(' ', map { send_keyed($queue, 0, ["_$_", 'rkey']) && work($queue, 1) } 1 .. 4),
+       '_0 _2 _0 _4', 'through its key');
+};
+
+subtest 'a release after the overtaken job has left' => sub {
+    my $queue = create('released');
+
+    send_to($queue, 0, qw/_1 _2 _3/);
+
+    for my $body (qw/_1 _2/) {
+        settle($queue, 0, receive_from($queue, 1));
+        is(work($queue, 1), $body, "$body goes to the next receive");
+    }
+};
+
+done_testing;
