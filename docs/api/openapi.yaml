@@ -980,7 +980,7 @@ components:
         state: {type: string, enum: [active, paused]}
         deadLettersOnExpiry: {type: boolean, readOnly: true, description: Whether expired messages move to the dead-letter queue}
         rateLimited: {type: boolean, const: true, description: Present if a receive had to wait for rateLimit in the last 30 seconds}
-        warning: {type: string, description: 'Present if messages expire before their last retry, or if the queue has both a rateLimit and a subscription'}
+        warning: {type: string, description: 'Present if messages expire before their last retry, if the queue has both a rateLimit and a subscription, or if it has a retryPolicy and its subscription has none'}
         declared:
           type: object
           description: Present if this node's nginx.conf declares the queue. The next reload restores the listed fields.
@@ -1401,7 +1401,7 @@ components:
         createdAt: {$ref: '#/components/schemas/Timestamp'}
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
         unwrap: {type: boolean, const: true, description: "Present if the target has unwrap on this node. Each delivery is then one original request, not a batch."}
-        warning: {type: string, description: 'Present if messages would expire before their last retry, or if the queue has a rateLimit'}
+        warning: {type: string, description: 'Present if messages would expire before their last retry, if the queue has a rateLimit, or if only the queue has a retryPolicy'}
         signingSecret: {type: [string, 'null'], description: Only from create and rotate-secret; null for a repeated Idempotency-Key}
         standardWebhooksSecret: {type: [string, 'null'], description: 'The same key in padded base64, for Standard Webhooks libraries'}
 
