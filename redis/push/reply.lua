@@ -16,8 +16,8 @@ local function reject(queue, delivery, place, now)
     local reason = gsub(delivery.outcome, '^%-(%S+ %d+) ', '%1: ')
 
     if queue.mrc > 0 and Dead.dead_letter_queue(queue) then
-        return Failure.report_failure(queue.root, { delivery.q, delivery.gen,
-                                      delivery.token, '', reason, place }) == '1'
+        return Failure.report(queue.root, { delivery.q, delivery.gen, delivery.token,
+                                            '', reason, place }) == '1'
     end
 
     if Delivery.acked(queue.root, { delivery.q, delivery.gen, delivery.token,
