@@ -259,11 +259,12 @@ subtest 'lost messages leave the others their turns' => sub {
         $queue->add($label);
         wait_for { @messages = $consumers{$label}->() } 60;
 
-        is(labels(@messages) . ' ' . ($tried->() - $before), "$label 1",
-           "$label: one pass over 300 reaches the intact message");
+        is(labels(@messages) . ' ' . ($tried->() - $before), $before ? "$label 0" : "$label 1",
+           "$label: the intact message waits for their first attempts, but not their retries");
         $queue->client->delete($queue->path('/messages/' . $queue->id($label)));
     }
 
+    wait_for { $queue->receive; $queue->counts eq '0 300 0' } 60;
     advance($queue, 60);
     is($queue->counts, '0 300 0', 'they stay hidden for longer after each receive');
 

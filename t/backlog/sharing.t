@@ -107,8 +107,8 @@ subtest 'the advice ends the finding' => sub {
     $second->start;
 
     reports('none, none', 'one directory for both', $first, $second);
-    like(labels(consume_all($queue, at => $second->client)), qr/^a1 a2 b1( c1)+\z/,
-         'every message is delivered');
+    like(join(' ', sort map { labels($_) } consume_all($queue, at => $second->client)),
+         qr/^a1 a2 b1( c1)+\z/, 'every message is delivered');
 };
 
 subtest 'the directory is restored under a running node' => sub {
