@@ -20,17 +20,27 @@ local PASS_IDLE = 60000     -- ms without a step after which a pass is abandoned
 local MAX_REMAINING = 10000 -- so that repeated requests do not each read all
 
 
+-- The ready time that puts a delayed message before the waiting first attempts.
+local function front_of_backlog(queue, now)
+    local new = call('XRANGE', queue[Key.messages], '(' .. call('HGET', queue.hot, 'cur'),
+                     '+', 'COUNT', '1')[1]
+
+    return Lib.earlier(Lib.earlier(now, new and Lib.sent(new[1])),
+                       Lib.first_score(queue[Key.delays], '(0'))
+end
+
+
 -- Makes messages of a standard queue due.  index is Key.deadlines or Key.delays.
 function RunNow.make_due(queue, index, ids, now)
-    local scores = {}
+    local scores, due = {}, index == Key.delays and front_of_backlog(queue, now) or now
 
     for _, id in ipairs(ids) do
-        Lib.append_pair(scores, Lib.text(now), id)
+        Lib.append_pair(scores, Lib.text(due), id)
     end
 
     call('ZADD', queue[index], 'XX', unpack(scores))
     Waits.remove(queue, ids)
-    Keys.ends(queue, call('HGET', queue.hot, 't'), now)
+    Keys.ends(queue, call('HGET', queue.hot, 't'), due)
     Keys.wake(queue)
 end
 

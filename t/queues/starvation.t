@@ -208,6 +208,21 @@ subtest 'a failing job' => sub {
     }
 };
 
+subtest 'run-now' => sub {
+    my $queue = new_queue();
+
+    $queue->send('plain 1');
+    $redis->advance(1);
+
+    my $sent = expect($queue->post('/messages', { body => 'scheduled', delaySeconds => 3600 }), 201);
+
+    $queue->send({ body => 'keyed', key => 'k' });
+    $redis->advance(1);
+    expect($queue->post('/messages/run-now', { messageIds => [$sent->{messages}[0]{messageId}] }), 200);
+    is_deeply([bodies($queue->drain)], ['scheduled', 'plain 1', 'keyed'],
+              'puts a scheduled job before the backlog');
+};
+
 $server->finish;
 is_deeply([$redis->check], [], 'the data in Redis is consistent');
 
