@@ -157,9 +157,17 @@ function Dead.bury(p, to, ids, now)
     else
         n = Dead.move(p, to, ids, now, 'dl', function(id, size)
             local token, received = match(state_of[id], '^([^:]*).-(%d+)$')
+            local reason
 
-            return concat({ '', p.q, counts[id], Lib.text(now) }, ','),
-                   Reason.dead_letter_reason(p, token, received, size),
+            -- An attempt that outlasted the retention was returned unused.
+            if TokenField.has_token(token, TokenField.NOBODY) and Lib.sent(id) <= now - p.ret
+            then
+                reason = Reason.expiry_reason(p, token, Lib.sent(id), size)
+            else
+                reason = Reason.dead_letter_reason(p, token, received, size)
+            end
+
+            return concat({ '', p.q, counts[id], Lib.text(now) }, ','), reason,
                    History.is_marked(received)
         end)
     end

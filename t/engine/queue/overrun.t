@@ -106,6 +106,16 @@ subtest 'a queue that is a whole retention behind' => sub {
     is(scalar @late, 0, 'none starts after its expiry');
 };
 
+subtest 'an attempt that is returned unused' => sub {
+    fresh();
+
+    my @jobs = start_jobs(600, 'a1');
+
+    pass_time(60);
+    report_failure($queue, 0, '-', @jobs);
+    like((peek($dead, 'v'))[0][2], qr/"expired: /, 'has the reason of an expired job');
+};
+
 subtest 'a queue that deletes at expiry' => sub {
     fresh(oe => 2, rp => 10);
 

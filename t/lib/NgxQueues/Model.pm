@@ -221,6 +221,9 @@ sub bury {
     {
         $self->count_attempt($q, $m);
 
+        $m->{reason} = 'expired' . ($m->{failure} // '')
+            if $m->{overruns} && $m->{token} eq '' && !$m->{fatal};
+
         if ($m->{overruns} && $m->{source}) {
             push @{ $self->{gone} }, $m if $m->{token} ne '';
             $self->remove($q, $m, 'expired');
