@@ -99,15 +99,15 @@ local function serve_ungrouped(queue, receive, count)
     local rest, taken = receive.wanted - count, 0
 
     while receive.wanted > rest and (taken < #ids or not has_more) do
-        local id = ids[taken + 1]
-        local new_id = not (id and receive.claim.is_probe)
-                       and Selection.next_new(queue, receive, receive.wanted - rest)
+        local id, wanted = ids[taken + 1], receive.wanted - rest
 
-        if id and not (new_id and Lib.sent(new_id) < Lib.sent(id)) then
+        if id and (receive.claim.is_probe
+                   or not Selection.has_new_before(queue, receive, Lib.sent(id), wanted))
+        then
             Selection.take_delayed(queue, receive, id)
             taken = taken + 1
 
-        elseif new_id then
+        elseif Selection.next_new(queue, receive, wanted) then
             Selection.take_new(queue, receive)
         else
             break

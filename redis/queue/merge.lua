@@ -12,6 +12,10 @@
 -- when queue/receive_new.lua or an older node takes a new message.  The waiting
 -- message's id would not do, because an expiry or a job key can keep changing it.
 --
+-- Half of the requests may be too few for a burst of expiring messages.  So those in the
+-- last minute or tenth of their retention always go first, until a first attempt has
+-- waited for half of the retention.
+--
 -- The state field xs is the due time up to which no expiring message is left.
 
 local Merge = ...
@@ -22,6 +26,7 @@ local call, floor, max, min = redis.call, math.floor, math.max, math.min
 local FIRST_PAGE = 2        -- Redis is slow to print scores, and often few are due
 local MAX_SKIPPED = 50      -- expired messages and dead letters per source
 local SEARCH_AHEAD = 20     -- due messages per receive, for expiring ones
+local LAST_CHANCE = 60000   -- ms
 
 local EMPTY = {}            -- a source without messages
 
@@ -182,18 +187,31 @@ local function select_first_attempts(queue, receive)
     local delayed = receive.delayed
 
     while receive.wanted > 0 do
-        -- New messages come with their bodies, so read one until it has won.
-        local new_id = Selection.next_new(
-            queue, receive, delayed.id and not receive.unread and 1 or receive.room)
-
-        if delayed.id and not (new_id and Lib.sent(new_id) < delayed.time) then
+        if delayed.id
+            and not Selection.has_new_before(queue, receive, delayed.time, receive.room)
+        then
             take_delayed(queue, receive, delayed.id)
 
-        elseif new_id then
+        elseif Selection.next_new(queue, receive, receive.room) then
             Selection.take_new(queue, receive)
         else
             return
         end
+    end
+end
+
+
+-- Selects the expiring messages that cannot wait for a reversed request.
+local function select_nearly_expired(queue, receive)
+    local expiring, delayed = receive.expiring, receive.delayed
+    local sent_by = receive.now - queue.ret + max(LAST_CHANCE, queue.ret / 10)
+    local half_ago = receive.now - queue.ret / 2
+
+    while receive.wanted > 0 and expiring.id and Lib.sent(expiring.id) <= sent_by
+        and not (delayed.id and delayed.time < half_ago)
+        and not Selection.has_new_before(queue, receive, half_ago, 1)
+    do
+        take_delayed(queue, receive, expiring.id)
     end
 end
 
@@ -228,6 +246,7 @@ function Merge.select(queue, receive)
     end
 
     if receive.is_reversed then
+        select_nearly_expired(queue, receive)
         select_first_attempts(queue, receive)
     end
 

@@ -22,6 +22,9 @@ local Reply, TokenField = require('queue.reply'), require('queue.token_field')
 local call, find, match, concat = redis.call, string.find, string.match, table.concat
 local floor, max, min = math.floor, math.max, math.min
 
+-- By stream: the cursor, and the send time of the new message that followed it.
+local waiting_heads, remember_head = Lib.bounded_cache(1000)
+
 
 local function append(receive, list_name, id)
     local list = receive[list_name]
@@ -167,7 +170,28 @@ function Selection.next_new(queue, receive, count)
 end
 
 
--- Selects the message that Selection.next_new() has returned.
+-- Whether the next new message was sent before a time.  Redis returns a message only with
+-- its body, so one that keeps losing to delayed messages is not read again.
+function Selection.has_new_before(queue, receive, time, count)
+    local stream, cursor = queue[Key.messages], receive.state.cursor
+    local head = waiting_heads[stream]
+
+    if head and head.cursor == cursor and head.sent >= time then
+        return false
+    end
+
+    local id = Selection.next_new(queue, receive, count)
+    local sent = id and Lib.sent(id)
+
+    if sent and sent >= time then
+        remember_head(stream, { cursor = cursor, sent = sent })
+    end
+
+    return sent and sent < time
+end
+
+
+-- Selects the new message that one of these two functions has found.
 function Selection.take_new(queue, receive)
     local entry = receive.unread[receive.unread_at]
 

@@ -52,14 +52,14 @@ sub plain_jobs { return send_to($_[0], 0, qw/_1 _2 _3/) }
 subtest 'scheduled jobs behind a backlog' => sub {
     is(work(behind_backlog(7200, \&plain_jobs), 5), '_1 _2 _3 _901 _902',
        'wait if half of their retention is left');
-    is(work(behind_backlog(3660, \&plain_jobs), 5), '_901 _1 _902 _2 _3',
+    is(work(behind_backlog(5000, \&plain_jobs), 5), '_901 _1 _902 _2 _3',
        'otherwise go first, but not twice in a row');
-    is(work(behind_backlog(3660, \&plain_jobs), 1, 10), '_901 _902 _1 _2 _3',
+    is(work(behind_backlog(5000, \&plain_jobs), 1, 10), '_901 _902 _1 _2 _3',
        'and once each in a batch');
-    is(work(behind_backlog(3660, \&plain_jobs, fg => 1), 5), '_901 _902 _1 _2 _3',
+    is(work(behind_backlog(5000, \&plain_jobs, fg => 1), 5), '_901 _902 _1 _2 _3',
        'a fair queue goes by their send time');
 
-    my $queue = behind_backlog(3660, sub {
+    my $queue = behind_backlog(5000, sub {
         send_to($_[0], 0, map { "_$_" } 1 .. 50);
 
         for my $number (101 .. 200) {
@@ -70,10 +70,34 @@ subtest 'scheduled jobs behind a backlog' => sub {
 
     is(work($queue, 8), '_1 _2 _3 _4 _901 _5 _902 _6', 'they are found behind 100 keyed jobs');
 
-    $queue = behind_backlog(3660, sub { send_to($_[0], 0, '_0'); work($_[0], 1); plain_jobs(@_) });
+    $queue = behind_backlog(5000, sub { send_to($_[0], 0, '_0'); work($_[0], 1); plain_jobs(@_) });
     advance(1);
     is(work($queue, 7), '_0 _1 _901 _2 _902 _3 _0', 'a failing job does not keep them waiting');
     sound('the invariants hold');
+};
+
+subtest 'scheduled jobs in their last minute' => sub {
+    is(work(behind_backlog(3660, \&plain_jobs), 5), '_901 _902 _1 _2 _3', 'take every receive');
+
+    my $queue = create('overloaded', ret => 3660);
+
+    send_to($queue, 3600, qw/_901 _902/);
+    advance(1000);
+    plain_jobs($queue);
+    advance(2600);
+    is(work($queue, 5), '_901 _1 _902 _2 _3', 'unless the others have waited for half of theirs');
+};
+
+subtest 'a new job behind keyed ones' => sub {
+    my $queue = create('keyed');
+
+    send_keyed($queue, 0, map { ["_$_", "r$_"] } 1 .. 5);
+    advance(1);
+    send_to($queue, 0, '_6');
+    work($queue, 1);
+    $r->call(qw/CONFIG RESETSTAT/);
+    is(work($queue, 5), '_2 _3 _4 _5 _6', 'waits for them');
+    like($r->call(qw/INFO commandstats/), qr/xrange:calls=5,/, 'and is not read each time');
 };
 
 subtest 'a failing job, while the first waiting job keeps changing' => sub {
