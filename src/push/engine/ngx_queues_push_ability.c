@@ -370,7 +370,11 @@ ngx_queues_push_postpone(ngx_queues_push_delivery_t *d, ngx_str_t *lack,
 
     static time_t  logged;
 
-    if (ngx_queues_store_postpone(&d->project->root, &receipt) != NGX_OK) {
+    if (ngx_queues_store_report_failure(&d->project->root, &receipt, 1,
+                                        ngx_queues_store_background_done,
+                                        "postpone a message")
+        != NGX_OK)
+    {
         return NGX_ERROR;
     }
 

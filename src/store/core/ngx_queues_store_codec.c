@@ -155,10 +155,15 @@ ngx_queues_store_start(ngx_queues_store_call_t *call, const void *args)
         ngx_queues_store_call_free(call);
         rc = NGX_ERROR;
 
-    } else if (function->flags & NGX_QUEUES_FUNCTION_COALESCED) {
+    } else if ((function->flags & NGX_QUEUES_FUNCTION_COALESCED)
+               && call->done != ngx_queues_store_background_done)
+    {
         rc = ngx_queues_store_call_coalesce(call, encoder.args, encoder.nargs);
 
     } else {
+
+        /* a background call is not awaited, so only this keeps it in order */
+
         rc = ngx_queues_store_call_start(call, encoder.args, encoder.nargs);
     }
 

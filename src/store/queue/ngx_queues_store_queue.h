@@ -364,10 +364,6 @@ ngx_int_t ngx_queues_store_report_failure(ngx_str_t *root,
     ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
     ngx_queues_store_done_pt done, void *data);
 
-/* The same in the background.  It is not coalesced, so no call overtakes it. */
-ngx_int_t ngx_queues_store_postpone(ngx_str_t *root,
-    ngx_queues_store_receipt_t *receipt);
-
 /* Acknowledges with replies in their stored form, unless they are too large. */
 ngx_int_t ngx_queues_store_reply_ack(ngx_str_t *root,
     ngx_queues_store_receipt_t *receipts, ngx_uint_t n,
