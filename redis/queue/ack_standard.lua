@@ -258,7 +258,7 @@ local function remove(queue, removal)
         call('ZCARD', queue[Key.batch_deadlines])
     end
 
-    if removal.singles then
+    if removal.singles and not queue.waits then     -- else the caller has counted them
         call('ZCARD', queue[Key.deadlines])
     end
 

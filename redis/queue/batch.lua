@@ -15,6 +15,29 @@ local Context = require('lib.context')
 local new_list, hset, zadd, call = Lib.new_list, Lib.hset, Lib.zadd, redis.call
 local try, gmatch, match = redis.pcall, string.gmatch, string.match
 
+local UNBATCHED = 10            -- messages after a failure
+
+-- By state hash: how many of those are left.  Losing that only costs a split.
+local unbatched, remember_unbatched = Lib.bounded_cache(1000)
+
+
+function Batch.note_failure(queue)
+    remember_unbatched(queue.hot, UNBATCHED)
+end
+
+
+-- Whether count messages for different consumers should share a batch.  It is much cheaper
+-- than their records, unless a failure splits it, and failures tend to come together.
+function Batch.is_worthwhile(queue, count)
+    local left = unbatched[queue.hot] or 0
+
+    if left > 0 then
+        unbatched[queue.hot] = left - count
+    end
+
+    return left <= 0
+end
+
 
 -- Returns, for each element of list, whether its token can name a new batch.
 function Batch.free_tokens(queue, list)

@@ -103,12 +103,14 @@ local function add_each(ids, token)
 end
 
 
--- Adds count consecutive new messages, as a batch if possible.  ids has spaces between.
-function Lease.add_consecutive(ids, count, token)
+-- Adds count consecutive new messages of a claim, usually as a batch.  Spaces separate the ids.
+function Lease.add_consecutive(ids, count, claim)
+    local token = claim.token
+
     if count == 1 then
         Lease.add_first(ids, token)
 
-    elseif count > Limits.PACK then
+    elseif count > Limits.PACK or claim.served and not Batch.is_worthwhile(queue, count) then
         add_each(ids, token)
     else
         batches = batches or { nil, nil, nil, nil }

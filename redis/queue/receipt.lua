@@ -318,7 +318,10 @@ function Receipt.move_run(root, run, now, out)
         failures = failures + (lease.failures or 0)
     end
 
-    Totals.add_failures(p, failures)
+    if failures > 0 then
+        Totals.add_failures(p, failures)
+        Batch.note_failure(p)
+    end
 end
 
 

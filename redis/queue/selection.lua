@@ -48,7 +48,7 @@ function Selection.finish_claim(receive)
     local ids = receive.new_ids
 
     if ids then
-        Lease.add_consecutive(Lib.join(ids, ' '), #ids, receive.claim.token)
+        Lease.add_consecutive(Lib.join(ids, ' '), #ids, receive.claim)
     end
 
     receive.reply[Reply.WORDS] = concat(receive.words, ' ')
@@ -199,7 +199,7 @@ function Selection.take_new(queue, receive)
         receive.has_skipped = true
     end
 
-    -- Different consumers share no batch here, because a failure would split it.
+    -- Beside the records of due messages, a batch for merged requests saves nothing.
     if receive.claim.served then
         Lease.add_first(entry[1], receive.claim.token)
     else

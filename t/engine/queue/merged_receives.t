@@ -60,6 +60,13 @@ is(receive_merged(filled('visible', 3), 4, 0), '1/1 1/1 1/1 1/1',
 is(receive_merged(filled('large', 8, 'x' x 600_000), 8, 600), '4/4 -/4',
    'attributes count towards the work limit');
 
+my $failing = filled('failing', 30);
+my (undef, $failed) = take($failing, 1);
+
+f('report_failure', $failing, 1, token(), 600, 'worker: no', $failed->[0]);
+is(join(' ', map { receive_merged($failing, 5, 600) && hot($failing, 'nb') } 1 .. 3), '0 0 5',
+   'the ten messages after a failure share no batch');
+
 # One receive moves at most 50 messages to the dead-letter queue.
 
 my $exhausted = create('exhausted', dlq => create('dead'), mrc => 1);
