@@ -329,8 +329,8 @@ function ReceiveDue.receive(queue, state, claims, now, no_new)
 
     local due, next_due = next_due_times(queue, receive, deadline)
 
-    -- The groups write that field too.
-    if next_due ~= stored_due or receive.group_limit then
+    -- While messages stay due, the stored time will do, unless the groups have changed it.
+    if next_due < stored_due or next_due > math.max(stored_due, now) or receive.group_limit then
         append_pair(receive.changes, 't', Lib.text(next_due))
     end
 
