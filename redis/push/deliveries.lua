@@ -133,7 +133,7 @@ local function claim_singles(subscription, queue, state, tokens, count, now, out
         claimed = claimed + 1
         Context.work = Context.work + Reply.size_of(entries[claimed][2])
         Lease.add_first(entries[claimed][1], tokens[claimed])
-    until claimed == #entries or Context.work >= Context.WORK
+    until claimed == #entries or Context.spent()
 
     ReceiveNew.write(queue, state, entries[claimed][1])
 

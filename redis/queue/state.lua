@@ -34,11 +34,7 @@ end
 
 -- The optional state is a table to reuse.
 function State.parse(fields, state)
-    if not state then
-        return { cursor = fields[2], next_due = fields[3] + 0, batched = fields[4] + 0,
-                 single = fields[5] + 0, options = fields[6] }
-    end
-
+    state = state or { cursor = nil, next_due = nil, batched = nil, single = nil, options = nil }
     state.cursor, state.next_due, state.options = fields[2], fields[3] + 0, fields[6]
     state.batched, state.single = fields[4] == '0' and 0 or fields[4] + 0, fields[5] + 0
 
