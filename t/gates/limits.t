@@ -30,7 +30,17 @@ sub line_up {
 }
 
 subtest 'one limit for all nodes, and the oldest first' => sub {
-    my @pending = line_up(map { "/$_" } 1 .. 8);
+    my @pending = line_up(map { "/$_" } 1 .. 3);
+
+    # A worker takes arrival times from its last reply from Redis, so they can lag by that
+    # reply's delay. After a newer reply, they are later than those of the earlier requests.
+
+    for my $number (4 .. 8) {
+        $site->await_settings;
+        push @pending, $site->start("/$number", node => @pending % 2);
+        wait_for { $site->counts eq '2 ' . ($number - 2) };
+    }
+
     my @running = map { $app->take } 1, 2;
 
     $site->await_counts(2, 6);
