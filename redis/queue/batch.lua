@@ -21,7 +21,7 @@ local UNBATCHED = 10            -- messages after a failure
 local unbatched, remember_unbatched = Lib.bounded_cache(1000)
 
 
-function Batch.note_failure(queue)
+function Batch.record_failure(queue)
     remember_unbatched(queue.hot, UNBATCHED)
 end
 

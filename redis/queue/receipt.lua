@@ -172,8 +172,8 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
         if TokenField.record_has_token(state, g.token) and not seen[id]
             and not (cutoff and Lib.sent(id) <= cutoff and not Expiry.applies(p))
         then
-            local moment, record, field = apply_lease(p, g, id, state, now)
-            local score = field and Waits.score(field, moment, now)
+            local deadline, record, field = apply_lease(p, g, id, state, now)
+            local score = field and Waits.score(field, deadline, now)
 
             if record then
                 Lib.append_pair(records, id, record)
@@ -185,16 +185,16 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
             end
 
             if limit then
-                local next_state = moment <= now and 'due'
+                local next_state = deadline <= now and 'due'
                                    or (score or 0) > 0 and 'waiting' or 'running'
 
                 table.insert(ids_by_state[next_state], id)
             end
 
-            Lib.append_pair(moves, Lib.text(moment), id)
+            Lib.append_pair(moves, Lib.text(deadline), id)
             out[singles[i].place], seen[id] = '1', true
-            first = min(first or moment, moment)
-            earlier = earlier or old and moment < (tonumber(old[i]) or 0)
+            first = min(first or deadline, deadline)
+            earlier = earlier or old and deadline < (tonumber(old[i]) or 0)
         end
     end
 
@@ -320,7 +320,7 @@ function Receipt.move_run(root, run, now, out)
 
     if failures > 0 then
         Totals.add_failures(p, failures)
-        Batch.note_failure(p)
+        Batch.record_failure(p)
     end
 end
 
