@@ -11,9 +11,20 @@ local gmatch, match = string.gmatch, string.match
 local floor, max, min = math.floor, math.max, math.min
 
 
+local function lists_in_flight(scan)
+    return scan.label == 'f' or scan.label == 'r'
+end
+
+
+local function is_skipped_retry(scan, token, deadline)
+    return scan.label == 'r' and (Waits.score(token, deadline, scan.now) or 0) > 0
+end
+
+
 local function show(scan, id, token, count, first, deadline)
     local entry = (Lib.sent(id) > scan.cutoff
-                   or scan.label == 'f' and Overrun.may_finish(scan.plan, id))
+                   or lists_in_flight(scan) and Overrun.may_finish(scan.plan, id))
+                  and not is_skipped_retry(scan, token or '', scan.score)
                   and Scan.scan_entry(scan, id)
 
     if entry then
@@ -78,7 +89,7 @@ local function peek_standard(scan, state)
         scan_received(scan, after, last, show_single, show_batch)
     end
 
-    if state ~= 'f' then
+    if not lists_in_flight(scan) then
         Scan.scan_index(scan, plan.y, after, last, show_single)
     end
 
@@ -149,11 +160,12 @@ end
 
 local function show_group(scan, name, _, resume)
     local group = Fifo.read_group(scan.plan, name)
-    local in_flight = scan.label == 'f'
+    local in_flight = lists_in_flight(scan)
 
     for _, entry in ipairs(group and Fifo.received(scan.plan, group.gid) or {})
     do
         if entry.seq >= resume and (entry.moment > scan.now) == in_flight
+            and not is_skipped_retry(scan, entry.token, entry.moment)
             and not Scan.scan_stops(scan, 0, entry.seq)
         then
             show_fifo(scan, group, entry.seq, entry.count, entry.first, entry)
@@ -168,7 +180,7 @@ end
 
 -- The position in a batch is the index of a group and a sequence number.
 local function show_fifo_batch(scan, token, first_index, resume)
-    local plan, in_flight = scan.plan, scan.label == 'f'
+    local plan, in_flight = scan.plan, lists_in_flight(scan)
     local ranges, _, received = Fifo.groups_of(call('HGET', plan.e, token)
                                                or '0 0\n\n')
 
@@ -296,7 +308,8 @@ end
 
 
 -- peek: a page of the messages in one state.
--- state: v visible, f in flight, w those of them that wait for a retry, d delayed.
+-- state: v visible, f in flight, w those of them that wait for a retry, r the others
+-- of them, d delayed.
 -- limit is at most 100.  cursor is empty at the start and at the end.  For retries,
 -- see Scan.scan_results().  The packed part is a receive reply with count and first
 -- in every word, 0 if never received, and then the due time of a standard queue's
@@ -311,7 +324,7 @@ function Peek.peek(root, args)
         return Report.noqueue()
     end
 
-    if not limit or not find(state, '^[vfwd]$') then
+    if not limit or not find(state, '^[vfwrd]$') then
         return Report.wrong('peek')
     end
 

@@ -18,6 +18,7 @@ ngx_queues_api_state_name(u_char state)
 {
     return state == NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT ? "inFlight"
            : state == NGX_QUEUES_STORE_LOOKUP_RETRYING ? "retrying"
+           : state == NGX_QUEUES_STORE_LOOKUP_RUNNING ? "running"
            : state == NGX_QUEUES_STORE_LOOKUP_DELAYED ? "delayed" : "visible";
 }
 
@@ -81,6 +82,7 @@ ngx_queues_api_peek(ngx_queues_api_t *api)
 
     static u_char  states[] = {
         NGX_QUEUES_STORE_LOOKUP_VISIBLE, NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT,
+        NGX_QUEUES_STORE_LOOKUP_RUNNING,
         NGX_QUEUES_STORE_LOOKUP_RETRYING, NGX_QUEUES_STORE_LOOKUP_DELAYED, '\0'
     };
 
@@ -113,7 +115,7 @@ ngx_queues_api_peek(ngx_queues_api_t *api)
     if (*letter == '\0') {
         ngx_queues_api_invalid_input(api, "query parameter", &names[1],
                                      "must be \"visible\", \"inFlight\", "
-                                     "\"retrying\" or \"delayed\"");
+                                     "\"running\", \"retrying\" or \"delayed\"");
         return;
     }
 

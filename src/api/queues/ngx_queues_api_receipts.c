@@ -354,6 +354,22 @@ ngx_queues_api_read_attempted(ngx_queues_api_input_t *in, void *member)
 }
 
 
+/* Its field follows "reason" and "attempted" in the table. */
+
+static ngx_int_t
+ngx_queues_api_read_visibility(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_api_entry_t *entry = in->target;
+
+    if (ngx_queues_api_absent(in) && (entry->reason.len || entry->attempted)) {
+        entry->visibility = 0;
+        return NGX_OK;
+    }
+
+    return ngx_queues_api_read_required(in, member);
+}
+
+
 static ngx_int_t
 ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *data)
 {
@@ -447,14 +463,14 @@ ngx_queues_api_visibility(ngx_queues_api_t *api)
 {
     static const ngx_queues_api_field_t  entry[] = {
         NGX_QUEUES_API_HANDLE_FIELD,
-        ngx_queues_api_field("visibilityTimeoutSeconds",
-                             ngx_queues_api_read_required,
-                             ngx_queues_api_entry_t, visibility,
-                             .max = NGX_QUEUES_STORE_VISIBILITY_MAX,
-                             .flags = NGX_QUEUES_API_ALWAYS),
         NGX_QUEUES_API_REASON_FIELD,
         ngx_queues_api_field("attempted", ngx_queues_api_read_attempted,
                              ngx_queues_api_entry_t, attempted),
+        ngx_queues_api_field("visibilityTimeoutSeconds",
+                             ngx_queues_api_read_visibility,
+                             ngx_queues_api_entry_t, visibility,
+                             .max = NGX_QUEUES_STORE_VISIBILITY_MAX,
+                             .flags = NGX_QUEUES_API_ALWAYS),
         ngx_queues_api_null_field
     };
 

@@ -20,6 +20,7 @@ typedef enum {
     NGX_QUEUES_STORE_LOOKUP_VISIBLE = 'v',
     NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT = 'f',
     NGX_QUEUES_STORE_LOOKUP_RETRYING = 'w',     /* only as a peek's state */
+    NGX_QUEUES_STORE_LOOKUP_RUNNING = 'r',      /* likewise */
     NGX_QUEUES_STORE_LOOKUP_DELAYED = 'd'
 } ngx_queues_store_lookup_outcome_e;
 
