@@ -14,9 +14,9 @@
 local Metrics = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Sub = require('lib.report'), require('pubsub.sub')
-local Health, Page = require('push.health'), require('lib.page')
+local Facts, Verdict = require('problems.facts'), require('problems.verdict')
 local PushRepair = require('push.subscription_repair')
-local Estimate, Settings = require('queue.estimate'), require('queue.settings')
+local Estimate, Page = require('queue.estimate'), require('lib.page')
 local Keys, Totals = require('queue.keys'), require('queue.totals')
 local Usage = require('maintenance.usage')
 local Record = require('gates.record')
@@ -31,13 +31,19 @@ local EMPTY = 900000            -- ms that a project has nothing until it is
 
 
 -- Appends the 11 counts of a queue, and returns out.
-function Metrics.append_counts(out, p, now)
-    local counts = Estimate.counts(p, now)
-
+function Metrics.append_counts(out, counts)
     return Lib.append(out, counts.visible, counts.in_flight, counts.delayed,
                       counts.oldest_age, counts.sent, counts.acknowledged,
                       counts.expired, counts.dead_lettered, counts.dropped,
                       counts.retrying, counts.failed_attempts)
+end
+
+
+-- The record of a queue's push subscription, or nothing.
+function Metrics.subscription_of(plan)
+    local id = call('HGET', Keys.subscriptions(plan.root), plan.q)
+
+    return id and PushRepair.usable_subscription(plan.root, id)
 end
 
 
@@ -50,16 +56,15 @@ local function metrics_row(root, ids, name, now)
         return
     end
 
-    local id = call('HGET', Keys.subscriptions(root), plan.q)
-    local subscription = id and PushRepair.usable_subscription(root, id)
+    local queue = Facts.read(plan, Estimate.counts(plan, now),
+                             Metrics.subscription_of(plan))
     local row = { plan.name, plan.fifo and 'fifo' or 'standard' }
 
-    local paused = plan.sub and -1
-                   or Settings.read_options(plan.hot).is_paused and 1 or 0
+    Lib.append(Metrics.append_counts(row, queue),
+               queue.push and min(1, queue.push.health) or -1,
+               plan.sub and -1 or queue.is_paused and 1 or 0)
 
-    return Lib.append(Metrics.append_counts(row, plan, now), subscription
-                      and min(1, (Health.push_health(root, subscription)))
-                      or -1, paused)
+    return Verdict.append(row, queue)
 end
 
 
@@ -103,7 +108,7 @@ end
 -- subscription, and paused for Pub/Sub.  The first page runs a step of usage.lua:
 -- bytes and largest are from its last pass (-1: none), and measuring is 1 if
 -- maintenance must go on.
--- Cost: about 10 commands, 25 us, a queue (FIFO up to 45 more while ages of its
+-- Cost: about 12 commands a queue (FIFO up to 45 more while ages of its
 -- groups are set right), whatever it has; two bodies of each stream are read, so
 -- a page ends after 2 MiB.
 function Metrics.metrics_queues(root, args)

@@ -1,11 +1,5 @@
--- Counts and push health of many queues or Pub/Sub subscriptions in one call.
--- The counts cost as much as a metrics scrape, and are as exact.
---
--- A status row: name, visible, inFlight, delayed, oldest age (seconds, -1 if
--- empty), sent, acknowledged, expired, deadLettered, dropped, retrying,
--- failedAttempts, the number of dead-letter sources, the elements of
--- Subscription.append_push_status(), when a message last expired (seconds,
--- 0: never), and the approximate bytes.
+-- Counts, push health and problems of queues and Pub/Sub subscriptions.  The counts
+-- of a status row, the record STATUS, cost as much as a metrics scrape and are as exact.
 
 local Status = ...
 local Context, Report = require('lib.context'), require('lib.report')
@@ -13,25 +7,56 @@ local Metrics, Lib = require('maintenance.metrics'), require('lib.lib')
 local Catalog, Sub = require('pubsub.catalog'), require('pubsub.sub')
 local Subscription, Keys = require('push.subscription'), require('queue.keys')
 local Records, QueueSize = require('queue.records'), require('queue.size')
-local Folders = require('backlog.folders')
-local call, min = redis.call, math.min
+local Folders, Count = require('backlog.folders'), require('queue.count')
+local Estimate, Queue = require('queue.estimate'), require('queue.queue')
+local Facts, Verdict = require('problems.facts'), require('problems.verdict')
+local Failing, PushRepair = require('push.failing'), require('push.subscription_repair')
+local min = math.min
 
 local MAX_ROWS = 100
-local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,
-                     '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0, '', 0, 0, 0 }
+local NO_PUSH = { '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0, '' }
+local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, unpack(NO_PUSH) }
+
+Lib.append(UNREADABLE, 0, 0, '', '', 0, 0, 0, 0, 0)
+
+
+local function push_columns(subscription, push)
+    return { subscription.k, subscription.url, subscription.st, tonumber(subscription.ut),
+             subscription.o ~= '' and 1 or 0, push.health, push.succeeded_at,
+             push.failed_at, push.class, push.status, push.message, push.failing_since,
+             Failing.paused_by(subscription) }
+end
 
 
 local function status_row(plan, name)
-    local row = Metrics.append_counts({ name }, plan, Context.now())
+    local subscription = PushRepair.find_push(plan.root, plan.q)
 
-    row[#row + 1] = tonumber(call('HGET', Keys.sources(plan.root), plan.q) or 0)
-    Subscription.append_push_status(row, plan.root, plan.q)
+    if subscription then
+        Subscription.subscribed_queue(plan.root, subscription)  -- restores lost settings
+    end
 
-    local expired = call('HMGET', plan.hot, 'ex', 'xt')
+    local queue = Facts.read(plan, Estimate.counts(plan, Context.now()), subscription)
+    local row = Lib.append(Metrics.append_counts({ name }, queue), queue.sources)
 
-    return Lib.append(row, tonumber(expired[1] and expired[2] or 0),
-                      QueueSize.queue_bytes(plan), Folders.queue_bytes(plan))
+    Lib.extend(row, subscription and push_columns(subscription, queue.push) or NO_PUSH)
+    Lib.append(row, QueueSize.queue_bytes(plan), Folders.queue_bytes(plan))
+
+    return Verdict.append(row, queue)
 end
+
+
+-- queue_count: the reply of Count.reply(), and the queue's problems.
+-- Errors: NOQUEUE.
+Status.queue_count = Queue.with_settings(function(root, _, plan, settings)
+    local reply, counts = Count.reply(root, plan, settings)
+
+    -- A damaged subscription must not hide its queue.
+    local _, queue = Report.attempt(function()
+        return Facts.read(plan, counts, Metrics.subscription_of(plan))
+    end)
+
+    return Verdict.append(reply, queue or Facts.read(plan, counts))
+end)
 
 
 local function queue_row(root, queue_id)

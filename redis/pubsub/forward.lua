@@ -162,7 +162,8 @@ end
 -- Sends letters to where they go, all or none.  Returns which way that is
 -- (redis/queue/totals.lua), or nothing where it did not.
 local function forward(p, to, list)
-    if to.drop then
+    -- A topic without subscriptions, snapshots or retention stores nothing.
+    if to.drop or not (to.topic.fan[1] or to.topic.log) then
         return 'dropped'
     end
 

@@ -132,7 +132,7 @@ end
 
 
 -- Returns the health (see Health.push_health()), the time of the last success,
--- and the last error's time, class, status and message.
+-- the last error's time, class, status and message, and whether it is unserved.
 local function health_of(root, s)
     local health, failing_at, reason = Health.push_health(root, s)
     local at, class, status, message =
@@ -148,8 +148,10 @@ local function health_of(root, s)
     end
 
     return health, tonumber(s.ls), tonumber(at or 0), class or '',
-           tonumber(status or 0), message or ''
+           tonumber(status or 0), message or '', reason ~= nil
 end
+
+Subscription.health_of = health_of
 
 
 -- Appends the 31 elements that tell of a subscription.
@@ -170,23 +172,6 @@ local function tell(out, root, s)
                       Policy.warning(root, s, queue), s.fm,
                       Failing.failure_series(s) or 0, Failing.paused_by(s),
                       match(s.sec or '', '^%d+ !?([^ ]+)') or '')
-end
-
-
--- Appends the 13 elements of a queue's push status: K (empty if it has no
--- subscription) url st ut owned, the six of health_of(), the start of the
--- failure series and the cause of a pause.
-function Subscription.append_push_status(out, root, queue_id)
-    local s = PushRepair.find_push(root, queue_id)
-
-    if s then
-        Subscription.subscribed_queue(root, s)  -- restores lost settings
-        Lib.append(out, s.k, s.url, s.st, tonumber(s.ut), s.o ~= '' and 1 or 0,
-                   health_of(root, s))
-        Lib.append(out, Failing.failure_series(s) or 0, Failing.paused_by(s))
-    else
-        Lib.append(out, '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0, '')
-    end
 end
 
 

@@ -125,17 +125,19 @@ function Count.of(queue, now)
 end
 
 
--- queue_count: the settings of a queue and how many messages it has.
+-- Returns the records QUEUE and COUNTS, and the result of Count.of().
 -- oldest is in seconds, or -1 without messages.  sources counts the queues that
 -- have it as their dead-letter queue.  Totals count from its creation or purge.
 -- bytes is its approximate memory: see lib/size.lua, also for the cost.
 -- disk_bytes is the size of the folders that it holds.  retrying is the part of
 -- in_flight that waits for a retry.
 -- The call first expires, unbatches and dead-letters about 1,000 messages each;
--- more is 1 if some may be left.  Errors: NOQUEUE.
+-- more is 1 if some may be left.
 -- Cost: O(log in flight + log delayed), and O(log) for each of those messages.
-Count.queue_count = Queue.with_settings(function(root, _, p, s)
+function Count.reply(root, p, s)
     local counts = Count.of(p, Context.now())
+
+    counts.sources = tonumber(call('HGET', Keys.sources(root), p.q) or 0)
 
     if not Context.is_read_only then    -- as in Records.sync_copies()
         Settings.write_copies(p.hot, s)
@@ -145,9 +147,8 @@ Count.queue_count = Queue.with_settings(function(root, _, p, s)
     return Lib.append(Queue.append_settings({}, root, p.q, s),
                       Folders.queue_bytes(p),
                       counts.more and 1 or 0, counts.visible, counts.in_flight,
-                      counts.delayed, counts.oldest_age,
-                      tonumber(call('HGET', Keys.sources(root), p.q) or 0),
+                      counts.delayed, counts.oldest_age, counts.sources,
                       counts.sent, counts.acknowledged, counts.expired,
                       counts.dead_lettered, QueueSize.queue_bytes(p),
-                      counts.retrying, counts.failed_attempts)
-end)
+                      counts.retrying, counts.failed_attempts), counts
+end

@@ -439,34 +439,83 @@ function History.sample(queue, now, new_since, may_start)
 end
 
 
+-- Returns the counts of the points from the step first on, by step.
+local function points_from(pattern, points, latest, first)
+    local by_step, position = {}, 1
+    local step, ends = point_at(pattern, points, position, latest)
+
+    while step do
+        by_step[step] = step >= first and decode(points, position + 1, ends) or nil
+        position = ends + 1
+        step, ends = point_at(pattern, points, position, latest)
+    end
+
+    Context.spend(#points)
+
+    return by_step
+end
+
+
 -- Returns { retrying, failed_attempts } by step, and the first step for which
 -- they are known: a full field may have dropped earlier ones.
 local function read_failures(key, seconds)
     local fields = try('HMGET', key, 'f', seconds == 60 and 'fm' or 'fh')
     local failures = decode_state(fields[1], FAILURE_STATE)
-    local points, by_step = fields[2] or '', {}
+    local points = fields[2] or ''
 
     if not failures then
-        return by_step, 0
+        return {}, 0
     end
 
     local is_full = #points > MAX_FAILURE_BYTES - MAX_FAILURE_POINT
-    local latest, position = failures.minute, 1
+    local latest = failures.minute
 
     if seconds ~= 60 then
         points, latest = points .. hour_failure_point(failures), hour_of(latest)
     end
 
-    local step, ends = point_at(FAILURE_POINT, points, position, latest)
-    local first = is_full and step or 0
+    return points_from(FAILURE_POINT, points, latest, 0),
+           is_full and point_at(FAILURE_POINT, points, 1, latest) or 0
+end
 
-    while step do
-        by_step[step] = decode(points, position + 1, ends)
-        position = ends + 1
-        step, ends = point_at(FAILURE_POINT, points, position, latest)
+
+-- Returns by how much a queue's totals have grown since its last sample, and its samples
+-- between two times (s), the newest first.  A sample has at, backlog and its minute's
+-- part of the totals.
+function History.latest(queue, totals, from, to)
+    local fields = try('HMGET', Keys.history(queue), 's', 'r', 'm', 'f', 'fm')
+    local state, samples = decode_state(fields[1], STATE), {}
+
+    if not state or state.generation ~= queue.number then
+        return totals, samples
     end
 
-    return by_step, first
+    local first, failures = ceil(from / 60), decode_state(fields[4], FAILURE_STATE)
+    local points = points_from(POINT, fields[2] or '', state.minute, first)
+    local failed = failures and points_from(FAILURE_POINT, fields[5] or '',
+                                            failures.minute, first) or {}
+    local earlier = state.minute > first and not points[first]
+                    and points_from(POINT, fields[3] or '', state.minute, first) or {}
+
+    points[state.minute] = points[state.minute]
+                           or { 0, 0, 0, state.visible, state.in_flight }
+
+    for step = min(state.minute, floor(to / 60)), first, -1 do
+        local counts = points[step] or earlier[step]
+
+        samples[#samples + 1] = counts and {
+            at = step * 60, backlog = counts[4] + counts[5], acknowledged = counts[2],
+            dead_lettered = counts[3],
+            failed_attempts = failed[step] and failed[step][2] or 0 }
+    end
+
+    add_failures(state, failures)
+
+    local _, acknowledged, dead_lettered, failed_attempts
+        = growth(state, new_state(queue, state.minute, totals))
+
+    return { acknowledged = acknowledged, dead_lettered = dead_lettered,
+             failed_attempts = failed_attempts }, samples
 end
 
 

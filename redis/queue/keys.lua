@@ -38,7 +38,7 @@
 --     repair          The cursor of a running repair: over a FIFO queue's
 --                     groups, or over z
 --     mx, dd, oe, op  Copies of settings: queue/settings.lua
---     ex, dl, dropped, rd, xt, faG
+--     ex, dl, dropped, rd, xt, dr, faG
 --                     Totals and failed attempts: queue/totals.lua
 --     di, um, lf, zm  Lookups by id: queue/moved.lua
 --     sc              Scheduled messages: queue/delay.lua

@@ -7,7 +7,7 @@
 -- once something went that way: ex outlived its retention, dl became a dead
 -- letter, dropped likewise with nowhere to go, rd was redriven or deleted by
 -- id.  xt is when a message last expired (seconds); it counts only while there
--- is an ex.
+-- is an ex.  dr is the same for dropped.
 --
 -- The hash root:m has a project's totals ex, dl and dropped.  They survive
 -- purges and deletions.
@@ -21,6 +21,7 @@ local call, try, floor, max = redis.call, redis.pcall, math.floor, math.max
 local EVENTS = { ex = 'has messages that expired unacknowledged',
                  dl = 'is dead-lettering messages',
                  dropped = 'is dropping undeliverable messages' }
+local TIMES = { ex = 'xt', dropped = 'dr' }
 
 
 -- The first three of all queues of a project that ever were.
@@ -36,8 +37,8 @@ function Totals.lose(p, way, n)
 
     local total = call('HINCRBY', p.hot, way, n)
 
-    if way == 'ex' then
-        call('HSET', p.hot, 'xt', Lib.text(floor(Context.now() / 1000)))
+    if TIMES[way] then
+        call('HSET', p.hot, TIMES[way], Lib.text(floor(Context.now() / 1000)))
     end
 
     if way ~= 'rd' then

@@ -26,6 +26,8 @@ Waits.AUDIT_PERIOD = 60000      -- ms
 local MAX_EXEMPT = 1000000
 local DELAYED = byte('z')       -- starts the ids that can hold a slot
 
+Waits.MAX_EXEMPT = MAX_EXEMPT
+
 
 function Waits.key(queue)
     return queue.root .. ':rw:' .. queue.q .. ':' .. queue.gen

@@ -153,7 +153,8 @@ local function with_metadata_read(wrapped)
 end
 
 SqsQueue.sqs_get = with_metadata_read(Queue.queue_get)
-SqsQueue.sqs_count = with_metadata_read(Count.queue_count)
+SqsQueue.sqs_count = with_metadata_read(Queue.with_settings(
+    function(root, _, plan, settings) return (Count.reply(root, plan, settings)) end))
 
 
 -- sqs_untag: removes tags; they need not exist.

@@ -101,6 +101,7 @@ typedef struct {
     size_t                          zone_size;
     void                           *zone;          /* of src/stat */
     ngx_slab_pool_t                *zone_pool;
+    void                           *traffic;       /* of src/stat */
     ngx_uint_t                      generation;    /* reloads of the zone */
 
     size_t                          buffer_limit;  /* per worker */

@@ -31,6 +31,12 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "restore the replicas, or run \"CONFIG SET min-replicas-to-write 0\" "
         "and use \"queues_redis_replicas\"" },
 
+    [NGX_QUEUES_CHECK_PROJECT_FULL] = {
+        ngx_string("project_full"), NGX_QUEUES_LEVEL_ERROR,
+        "this node rejects sends, because the project has reached its limit",
+        "drain or purge its largest queues, or raise "
+        "\"queues_project_limit\"" },
+
     [NGX_QUEUES_CHECK_DATA_LOSS] = {
         ngx_string("data_loss"), NGX_QUEUES_LEVEL_ERROR,
         "Redis lost messages that this node had accepted",

@@ -7,6 +7,7 @@
  */
 
 #include "ngx_queues_stat_zone.h"
+#include "ngx_queues_stat_traffic.h"
 
 #include <openssl/rand.h>
 
@@ -30,7 +31,7 @@ ngx_queues_stat_add_zone(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     zone->init = ngx_queues_stat_init_zone;
     zone->data = qmcf;
 
-    return NGX_OK;
+    return ngx_queues_traffic_add_zone(cf, qmcf);
 }
 
 

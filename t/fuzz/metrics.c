@@ -43,8 +43,6 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
 
     elts = fuzz_call.reply->elts;
 
-    fuzz_assert(fuzz_call.reply->nelts == 9 + 3 * metrics->largest.nelts
-                                          + 15 * metrics->queues.nelts);
     fuzz_assert(metrics->queue_count == fuzz_unsigned(&elts[1])
                 && metrics->totals.expired == fuzz_unsigned(&elts[2])
                 && metrics->totals.dead_lettered == fuzz_unsigned(&elts[3])
@@ -78,8 +76,10 @@ fuzz_metrics_queues(ngx_queues_store_scrape_t *metrics)
                     && queue->totals.failed_attempts == fuzz_unsigned(&elts[12])
                     && queue->paused == elts[14].integer);
 
-        elts += 15;
+        elts += 22 + 7 * queue->verdict.problems.nelts;
     }
+
+    fuzz_assert(elts == fuzz_call.reply->elts + fuzz_call.reply->nelts);
 }
 
 

@@ -27,6 +27,7 @@
 #include "../../src/store/push/ngx_queues_store_push.c"
 #include "../../src/store/queue/ngx_queues_store_receive.c"
 #include "../../src/store/queue/ngx_queues_store_receipt.c"
+#include "../../src/store/queue/ngx_queues_store_verdict.c"
 #include "../../src/store/log/ngx_queues_store_log.c"
 #include "../../src/store/log/ngx_queues_store_log_plan.c"
 #include "../../src/store/log/ngx_queues_store_log_range.c"

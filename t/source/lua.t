@@ -23,7 +23,8 @@ my %may_import = (
     sqs         => "lib @engine sqs",
     push        => "lib @engine push",
     pubsub      => "lib @engine push pubsub",
-    maintenance => "lib @engine push pubsub sqs log gates maintenance",
+    problems    => "lib @engine push pubsub problems",
+    maintenance => "lib @engine push pubsub sqs log gates problems maintenance",
 );
 
 my %library = map { s{^redis/|\.lua$}{}gr =~ tr{/}{.}r => slurp($_) }

@@ -143,6 +143,7 @@ ngx_queues_api_metrics_answer(ngx_queues_api_t *api, ngx_uint_t redis)
     m = api->data;
 
     ngx_queues_api_metrics_node(api, m->samples, redis);
+    ngx_queues_api_metrics_gate_problems(api->qmcf, m->samples);
 
     if (redis) {
         ngx_queues_api_sample(&m->samples[NGX_QUEUES_API_COMPLETE], NULL,
@@ -198,6 +199,8 @@ ngx_queues_api_metrics_queues(ngx_queues_api_t *api, void *reply)
     for (i = 0; i < page->queues.nelts && m->queues; i++) {
         ngx_queues_api_metrics_queue(m->samples, m->labels[m->root],
                                      &queues[i]);
+        ngx_queues_api_metrics_queue_problems(api->qmcf, m->samples,
+                            m->labels[m->root], &m->roots[m->root], &queues[i]);
 
         m->queues--;
         m->told++;

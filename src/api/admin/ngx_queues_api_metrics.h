@@ -8,6 +8,7 @@
 
 
 #include "../core/ngx_queues_api_operations.h"
+#include "../core/ngx_queues_api_problems.h"
 #include "../core/ngx_queues_api_samples.h"
 #include "../../store/maintenance/ngx_queues_store_metrics.h"
 
@@ -61,6 +62,7 @@ typedef enum {
     NGX_QUEUES_API_REDIS_DAMAGE,
     NGX_QUEUES_API_REDIS_DATA_LOSS,
     NGX_QUEUES_API_ZONE,
+    NGX_QUEUES_API_PROBLEM,
 
     NGX_QUEUES_API_STORE_FIRST,          /* of the store, the same on all
                                             nodes: */
@@ -110,6 +112,14 @@ void ngx_queues_api_metrics_queue(ngx_queues_api_samples_t *samples,
 /* _node.c: all that this node knows; redis: it has answered */
 void ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     ngx_queues_api_samples_t *samples, ngx_uint_t redis);
+
+
+/* _problems.c */
+void ngx_queues_api_metrics_queue_problems(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_api_samples_t *samples, ngx_queues_api_names_t names,
+    ngx_str_t *root, ngx_queues_store_metrics_queue_t *queue);
+void ngx_queues_api_metrics_gate_problems(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_api_samples_t *samples);
 
 
 #pragma GCC visibility pop

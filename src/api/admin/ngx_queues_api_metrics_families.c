@@ -171,6 +171,10 @@ const ngx_queues_api_family_t
     [NGX_QUEUES_API_ZONE] =
         { ngx_string("queues_zone_bytes"), ngx_string("gauge"),
           ngx_string("Used and free bytes of queues_zone.") },
+    [NGX_QUEUES_API_PROBLEM] =
+        { ngx_string("queues_problem"), ngx_string("gauge"),
+          ngx_string("1 while a queue, Pub/Sub subscription or gate has the "
+                     "problem.") },
 
     [NGX_QUEUES_API_COMPLETE] =
         { ngx_string("queues_projects_complete"), ngx_string("gauge"),

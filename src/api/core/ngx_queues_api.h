@@ -16,6 +16,7 @@
 #include "../../base/text/ngx_queues_base_text.h"
 #include "../../base/message/ngx_queues_base_id.h"
 #include "../../conf/ngx_queues_conf.h"
+#include "../../stat/ngx_queues_stat_traffic.h"
 #include "../../auth/ngx_queues_auth.h"
 #include "../../store/push/ngx_queues_store_push.h"
 #include "../../http/ngx_queues_http.h"
@@ -177,6 +178,11 @@ typedef struct {
      */
     ngx_int_t                   (*dispatch)(ngx_queues_api_t *api);
 
+    /* for a request that nginx has rejected: as ngx_queues_api_find() */
+    ngx_int_t                   (*identify)(ngx_queues_api_t *api,
+                                            ngx_queues_conf_loc_t *qlcf);
+
+    ngx_queues_traffic_kind_e     sends_to;
     ngx_str_t                     label;       /* "api" in metrics, or empty */
     ngx_str_t                     prefix;      /* of its paths, or empty */
     const ngx_queues_api_route_t *const *tables; /* the most frequent first,
@@ -274,6 +280,9 @@ struct ngx_queues_api_s {
     void                        (*respond)(ngx_queues_api_t *api,
                                            ngx_uint_t status, ngx_str_t *json);
     void                         *transport;   /* context of respond */
+
+    unsigned                      is_unsigned:1;  /* despite verify= */
+    unsigned                      is_rejected:1;  /* and counted as such */
 };
 
 

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_site.h"
+#include "ngx_queues_api_sends.h"
 
 
 static ngx_int_t ngx_queues_api_error_headers(ngx_queues_api_t *api,
@@ -72,6 +73,12 @@ ngx_queues_api_error(ngx_queues_api_t *api, ngx_queues_api_error_e error,
     ngx_log_debug3(NGX_LOG_DEBUG_HTTP, api->op->request->connection->log, 0,
                    "queues error %ui %V: %V", code->status, &code->code,
                    &told.message);
+
+    /* a request that waits for a reply has been counted as accepted */
+
+    if (api->op->over) {
+        ngx_queues_api_send_failed(api, &told);
+    }
 
     if (ngx_queues_api_error_headers(api, error) != NGX_OK) {
         ngx_queues_http_finalize(api->op, NGX_HTTP_INTERNAL_SERVER_ERROR);

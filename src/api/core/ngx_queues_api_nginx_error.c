@@ -4,11 +4,45 @@
  */
 
 #include "ngx_queues_api_operations.h"
+#include "ngx_queues_api_sends.h"
 #include "ngx_queues_api_request.h"
 
 
 static void ngx_queues_api_nginx_code(const ngx_queues_api_surface_t *surface,
     ngx_uint_t status, ngx_queues_api_told_t *told);
+
+
+/* client_max_body_size and limit_req reject a send before it has a route */
+
+static void
+ngx_queues_api_nginx_count(const ngx_queues_api_surface_t *surface,
+    ngx_queues_http_op_t *started, ngx_queues_api_told_t *told)
+{
+    ngx_http_request_t *r = told->request;
+
+    ngx_queues_conf_loc_t   *qlcf;
+    ngx_queues_http_note_t   note = { .op = NULL };
+    ngx_queues_http_op_t     op = { .request = r, .note = &note,
+                                    .pool = r->pool };
+    ngx_queues_api_t         api = { .op = &op, .surface = surface };
+
+    if (started) {
+        if (started->over) {
+            ngx_queues_api_send_failed(started->data, told);
+        }
+
+        return;
+    }
+
+    qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
+    api.qmcf = ngx_http_get_module_main_conf(r, ngx_queues_module);
+
+    if (surface->identify && surface == ngx_queues_api_surface(qlcf)
+        && surface->identify(&api, qlcf) == NGX_OK)
+    {
+        ngx_queues_api_send_failed(&api, told);
+    }
+}
 
 
 /*
@@ -64,6 +98,8 @@ ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
     }
 
     told.message.len = end - text;
+
+    ngx_queues_api_nginx_count(surface, note->op, &told);
 
     ngx_queues_json_init(&out, r->pool, 0);
     surface->error(&out, NULL, &told);

@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_api_operations.h"
+#include "ngx_queues_api_sends.h"
 
 
 #define NGX_QUEUES_API_ROUTES_MAX  256
@@ -203,6 +204,7 @@ ngx_queues_api_over(ngx_queues_http_op_t *op, ngx_uint_t status)
         && status < NGX_HTTP_BAD_REQUEST)
     {
         ngx_queues_stat_add(messages[o->move][s->slot], op->note->messages);
+        ngx_queues_api_send_accepted(api);
     }
 }
 

@@ -6,6 +6,7 @@
 
 
 #include "../queues/ngx_queues_api_messages.h"
+#include "../core/ngx_queues_api_problems.h"
 #include "../queues/ngx_queues_api_subscriptions.h"
 
 
@@ -92,6 +93,7 @@ ngx_queues_api_declared_t *ngx_queues_api_declared_find(
     ngx_queues_conf_main_t *qmcf, ngx_str_t *root, ngx_str_t *name);
 
 ngx_queues_api_queue_members_t  ngx_queues_api_declared_write;
+ngx_queues_api_is_archive_t     ngx_queues_api_declared_is_archive;
 
 void ngx_queues_api_declared_start(ngx_cycle_t *cycle,
     ngx_queues_conf_main_t *qmcf);

@@ -419,6 +419,7 @@ ngx_queues_api_declared_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     ngx_queues_api_declared_t  *declared;
 
     ngx_queues_api_queue_declaration = ngx_queues_api_declared_write;
+    ngx_queues_api_is_archive = ngx_queues_api_declared_is_archive;
 
     for (declared = qmcf->declared; declared; declared = declared->next) {
         rule = ngx_queues_api_declared_groups(declared);

@@ -65,6 +65,22 @@ ngx_queues_api_declared_target(ngx_queues_json_t *out,
 }
 
 
+/* copies that are pushed or can fail are work, and their backlog matters */
+
+ngx_uint_t
+ngx_queues_api_declared_is_archive(ngx_queues_conf_main_t *qmcf,
+    ngx_str_t *root, ngx_str_t *name)
+{
+    ngx_queues_api_declared_t  *declared;
+
+    declared = ngx_queues_api_declared_find(qmcf, root, name);
+
+    return declared && declared->gets_copies && declared->push.len == 0
+           && declared->dead_letter == NULL
+           && declared->settings.retry.len == 0;
+}
+
+
 void
 ngx_queues_api_declared_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     ngx_str_t *queue_name)
@@ -86,11 +102,7 @@ ngx_queues_api_declared_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
 
     ngx_queues_json_end_object(out);
 
-    /* copies that are pushed or can fail are work, and their backlog matters */
-
-    if (declared->gets_copies && declared->push.len == 0
-        && declared->dead_letter == NULL && declared->settings.retry.len == 0)
-    {
+    if (ngx_queues_api_declared_is_archive(api->qmcf, &api->root, queue_name)) {
         ngx_queues_json_bool(out, "archive", 1);
     }
 }

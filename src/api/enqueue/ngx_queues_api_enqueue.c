@@ -2,6 +2,7 @@
 /* The handler of queues_enqueue. */
 
 #include "ngx_queues_api_reply.h"
+#include "../core/ngx_queues_api_sends.h"
 #include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
 
@@ -53,6 +54,7 @@ const ngx_queues_api_surface_t  ngx_queues_api_enqueue_surface = {
     .conf.parse = ngx_queues_api_enqueue_parse,
     .conf.mirror = 1,
     .dispatch = ngx_queues_api_enqueue_dispatch,
+    .identify = ngx_queues_api_enqueue_find,
     .label = ngx_string("queues"),
     .tables = ngx_queues_api_one_table(ngx_queues_api_enqueue_routes),
     .codes = ngx_queues_api_codes,
@@ -68,7 +70,6 @@ ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
     ngx_http_request_t        *r;
     ngx_queues_http_op_t      *op;
     ngx_queues_conf_loc_t     *qlcf;
-    ngx_queues_api_address_t  *address;
     ngx_queues_api_enqueue_t  *conf;
 
     op = api->op;
@@ -76,16 +77,8 @@ ngx_queues_api_enqueue_dispatch(ngx_queues_api_t *api)
 
     qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
     conf = qlcf->enqueue;
-    address = &conf->address;
 
-    api->route = ngx_queues_api_enqueue_routes;
-    api->root = address->root;
-    api->ref = address->ref;
-    api->queue = address->names[2];
-    api->project.data = address->path.data;
-    api->project.len = address->path.len - api->queue.len - 1;
-
-    ngx_memcpy(op->note->names, address->names, sizeof(address->names));
+    ngx_queues_api_enqueue_address(api, conf);
 
     if (conf->reply && ngx_queues_api_reply_is_url(r)) {
         api->route = &ngx_queues_api_enqueue_routes[++api->number];
@@ -443,6 +436,11 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
             problem = result->reason;
             break;
         }
+
+        (void) ngx_queues_api_send_rejected(api, NGX_HTTP_SERVICE_UNAVAILABLE,
+                              result->code == NGX_QUEUES_STORE_QUEUE_FULL
+                              ? NGX_QUEUES_CAUSE_OTHER
+                              : NGX_QUEUES_CAUSE_PROJECT_FULL, &result->detail);
 
         /* not all senders retry a 429, nor may they see the limit's details */
 

@@ -32,6 +32,7 @@ struct ngx_queues_api_enqueue_s {
 
     ngx_str_t                   verify;         /* the signature's name */
     ngx_queues_conf_signature_t  *signature;
+    time_t                        problem_logged;
 
     ngx_str_t                   copy;           /* the archive's name */
     ngx_queues_api_declared_t  *archive;
@@ -240,6 +241,16 @@ ngx_int_t ngx_queues_api_verify_challenge(ngx_queues_api_t *api,
  */
 ngx_int_t ngx_queues_api_verify_mark(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message);
+
+
+/* _address.c */
+
+/* Sets the route, the project and the queue. */
+void ngx_queues_api_enqueue_address(ngx_queues_api_t *api,
+    ngx_queues_api_enqueue_t *conf);
+
+ngx_int_t ngx_queues_api_enqueue_find(ngx_queues_api_t *api,
+    ngx_queues_conf_loc_t *qlcf);
 
 
 #pragma GCC visibility pop

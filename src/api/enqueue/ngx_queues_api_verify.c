@@ -2,6 +2,7 @@
 /* Verifies a provider's signature on arrival. */
 
 #include "ngx_queues_api_enqueue.h"
+#include "../core/ngx_queues_api_sends.h"
 #include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
@@ -26,7 +27,10 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
 {
     ngx_queues_conf_signature_t *signature = conf->signature;
 
+    u_char             buf[NGX_QUEUES_TRAFFIC_MESSAGE_MAX];
     ngx_log_t          log;
+    ngx_str_t          cause;
+    ngx_uint_t         is_new_problem;
     ngx_connection_t  *c;
 
     static const char  *causes[NGX_QUEUES_BASE_VALID] = {
@@ -55,6 +59,31 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
 
     ngx_queues_stat_add(unverified[ngx_min(verdict, NGX_QUEUES_BASE_INVALID)],
                         1);
+
+    cause.data = buf;
+    cause.len = ngx_snprintf(buf, sizeof(buf), "%s; %s.", causes[verdict],
+                             fixes[verdict]) - buf;
+
+    /* a handshake without a token is no webhook either */
+
+    api->is_unsigned = (verdict == NGX_QUEUES_BASE_UNSIGNED
+                        || !(api->op->request->method & api->allow));
+
+    is_new_problem = ngx_queues_api_send_rejected(api, NGX_HTTP_UNAUTHORIZED,
+                                           NGX_QUEUES_CAUSE_SIGNATURE, &cause);
+
+    /* nginx's default log level hides the warning below */
+
+    if (is_new_problem
+        && ngx_abs(ngx_time() - conf->problem_logged)
+           >= NGX_QUEUES_CONF_SIGNATURE_LOG)
+    {
+        conf->problem_logged = ngx_time();
+
+        ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
+                      "webhooks for \"%V\" keep failing verification: %V",
+                      &conf->address.path, &cause);
+    }
 
     if (ngx_abs(ngx_time() - signature->logged[verdict])
         >= NGX_QUEUES_CONF_SIGNATURE_LOG)

@@ -79,6 +79,7 @@ typedef struct {
     unsigned                      reconnecting:1;   /* between two tries */
     unsigned                      admitted:1;   /* it has used its slot */
     unsigned                      rejected:1;
+    unsigned                      lacks_resources:1;    /* in this worker */
     unsigned                      uncounted:1;
 } ngx_queues_gate_request_t;
 
@@ -128,6 +129,15 @@ void ngx_queues_gate_undo_rewind(ngx_http_request_t *r,
 
 ngx_uint_t ngx_queues_gate_affords_wait(ngx_queues_gate_request_t *gated);
 ngx_uint_t ngx_queues_gate_affords_reconnect(ngx_queues_gate_request_t *gated);
+
+
+/* _traffic.c */
+
+/* Why a request with this outcome got no slot. */
+const char *ngx_queues_gate_rejection(ngx_queues_gate_t *gate,
+    ngx_queues_gate_outcome_e outcome);
+
+void ngx_queues_gate_count_traffic(ngx_queues_gate_request_t *gated);
 
 
 /* _request.c: a request's way through its gate */

@@ -169,6 +169,7 @@ ngx_queues_gate_enter(ngx_queues_gate_request_t *gated)
     gated->deadline = ngx_current_msec + conf->timeout;
     gated->backoff = 0;
     gated->rejected = 0;
+    gated->lacks_resources = 0;
     gated->uncounted = 1;
 
     ngx_queues_ticket_enter(&gated->ticket, conf->gate, &group);
@@ -248,13 +249,7 @@ ngx_queues_gate_reject(ngx_queues_gate_request_t *gated,
 
     ngx_log_error(NGX_LOG_WARN, r->connection->log, 0,
                   "gate \"%V\" rejected the request: %s", &gate->path,
-                  outcome == NGX_QUEUES_GATE_FULL
-                  ? "\"max_waiting=\" requests are already waiting"
-                  : outcome == NGX_QUEUES_GATE_UNAVAILABLE
-                  ? "Redis is unavailable"
-                  : ngx_queues_gate_is_paused(gate)
-                  ? "the gate was still paused after \"timeout=\""
-                  : "no slot was free within \"timeout=\"");
+                  ngx_queues_gate_rejection(gate, outcome));
 
     ngx_queues_gate_fail(gated, outcome);
 }
@@ -295,6 +290,7 @@ ngx_queues_gate_event_handler(ngx_event_t *ev)
         ngx_queues_gate_wait(gated, ngx_queues_gate_time_left(gated));
 
     } else {
+        gated->lacks_resources = 1;
         ngx_queues_gate_fail(gated, NGX_QUEUES_GATE_FULL);
     }
 
@@ -355,4 +351,5 @@ ngx_queues_gate_release(ngx_queues_gate_request_t *gated)
 
     (void) ngx_atomic_fetch_add(&shared->outcomes[gated->outcome], 1);
     ngx_queues_stat_observe(&shared->waits, (uint64_t) gated->waited * 1000);
+    ngx_queues_gate_count_traffic(gated);
 }

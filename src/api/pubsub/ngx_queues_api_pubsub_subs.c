@@ -2,6 +2,7 @@
 /* Subscriptions of the Pub/Sub API. */
 
 #include "ngx_queues_api_pubsub_sub.h"
+#include "../core/ngx_queues_api_problems.h"
 #include "../core/ngx_queues_api_push_status.h"
 #include "../../store/queue/ngx_queues_store_status.h"
 
@@ -65,9 +66,8 @@ ngx_queues_api_pubsub_write_counts(ngx_queues_json_t *out,
     ngx_queues_json_uint(out, "dropped", status->totals.dropped);
     ngx_queues_json_end_object(out);
 
-    if (status->last_expired) {
-        ngx_queues_json_time(out, "lastExpiredAt", status->last_expired);
-    }
+    ngx_queues_api_verdict_write(api, out, NULL, &status->totals,
+                                 &status->verdict);
 
     if (status->push.id.len) {
         ngx_queues_api_status_write(out, "pushStatus", &status->push);

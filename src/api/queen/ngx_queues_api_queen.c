@@ -55,6 +55,7 @@ static const ngx_queues_api_options_t  ngx_queues_api_queen_options[] = {
 
 static const ngx_queues_api_surface_t  ngx_queues_api_queen_surface = {
     .conf.parse = ngx_queues_conf_set_project,
+    .sends_to = NGX_QUEUES_TRAFFIC_LOG,
     .label = ngx_string("queen"),
     .prefix = ngx_string("/api/v1/"),
     .tables = ngx_queues_api_queen_tables,

@@ -2,7 +2,7 @@
 /* ListGates, GetGate, UpdateGate, PauseGate and ResumeGate. */
 
 #include "ngx_queues_api_queues.h"
-#include "../../store/gates/ngx_queues_store_gate_calls.h"
+#include "../core/ngx_queues_api_problems.h"
 
 
 #define NGX_QUEUES_API_GATES  "/v1/organizations/{org}/projects/{project}/gates"
@@ -65,8 +65,11 @@ ngx_queues_api_gate_no_query(ngx_queues_api_t *api)
 
 
 static void
-ngx_queues_api_gate_write(ngx_queues_json_t *out, ngx_queues_store_gate_t *gate)
+ngx_queues_api_gate_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
+    ngx_queues_store_gate_t *gate)
 {
+    ngx_queues_api_problems_t  problems;
+
     ngx_queues_json_string(out, "name", &gate->name);
     ngx_queues_json_cstring(out, "state",
                             gate->paused_until ? "paused" : "active");
@@ -89,6 +92,9 @@ ngx_queues_api_gate_write(ngx_queues_json_t *out, ngx_queues_store_gate_t *gate)
     }
 
     ngx_queues_json_end_object(out);
+
+    ngx_queues_api_gate_problems(api->qmcf, &api->project, gate, &problems);
+    ngx_queues_api_problems_write(out, &problems);
 }
 
 
@@ -108,7 +114,7 @@ ngx_queues_api_gate_list_done(ngx_queues_api_t *api,
     for (i = 0; i < reply->gates.nelts; i++) {
         if (ngx_queues_api_permits(api, NULL, &gates[i].name)) {
             ngx_queues_json_object(&out, NULL);
-            ngx_queues_api_gate_write(&out, &gates[i]);
+            ngx_queues_api_gate_write(api, &out, &gates[i]);
             ngx_queues_json_end_object(&out);
         }
     }
@@ -154,7 +160,7 @@ ngx_queues_api_gate_done(ngx_queues_api_t *api,
     }
 
     ngx_queues_api_begin(api, &out, 0);
-    ngx_queues_api_gate_write(&out, reply->gates.elts);
+    ngx_queues_api_gate_write(api, &out, reply->gates.elts);
 
     (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }

@@ -2,6 +2,7 @@
 /* The queue list.  "view=full" adds counts and subscription health. */
 
 #include "ngx_queues_api_queues.h"
+#include "../core/ngx_queues_api_problems.h"
 #include "../core/ngx_queues_api_push_status.h"
 #include "../../store/queue/ngx_queues_store_status.h"
 
@@ -38,10 +39,8 @@ ngx_queues_api_list_status(ngx_queues_api_t *api, ngx_queues_json_t *out,
 
     if (ngx_queues_api_permits(api, &get, &status->name)) {
         ngx_queues_api_counts_write(out, &status->counts, &status->totals);
-
-        if (status->last_expired) {
-            ngx_queues_json_time(out, "lastExpiredAt", status->last_expired);
-        }
+        ngx_queues_api_verdict_write(api, out, &status->name, &status->totals,
+                                     &status->verdict);
     }
 
     if (!ngx_queues_api_permits(api, &subscriptions, &status->name)) {

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_queues.h"
+#include "../core/ngx_queues_api_problems.h"
 
 
 #define NGX_QUEUES_API_QUEUE  "/v1/organizations/{org}/projects/{project}"    \
@@ -26,15 +27,19 @@ ngx_queues_api_queue_ending_t   *ngx_queues_api_queue_ending;
 
 static void
 ngx_queues_api_answer_queue(ngx_queues_api_t *api, ngx_uint_t status,
-    ngx_queues_store_queue_t *queue, ngx_queues_store_counted_t *counted)
+    ngx_queues_store_queue_t *queue, ngx_queues_store_checked_t *checked)
 {
     ngx_queues_json_t  out;
 
     ngx_queues_api_begin(api, &out, 512);
     ngx_queues_api_queue_write(api, &out, queue);
 
-    if (counted) {
-        ngx_queues_api_counts_write(&out, &counted->counts, &counted->totals);
+    if (checked) {
+        ngx_queues_api_counts_write(&out, &checked->counted.counts,
+                                    &checked->counted.totals);
+        ngx_queues_api_verdict_write(api, &out, &queue->name,
+                                     &checked->counted.totals,
+                                     &checked->verdict);
         ngx_queues_api_queue_ending(api, &out, &queue->name);
         return;
     }
@@ -115,19 +120,20 @@ static void
 ngx_queues_api_get_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_store_counted_t *counted = result->reply;
+    ngx_queues_store_checked_t *checked = result->reply;
 
     if (result->code != NGX_QUEUES_STORE_OK) {
         ngx_queues_api_store_error(api, result);
 
-    } else if (ngx_queues_api_should_recount(api, counted)) {
+    } else if (ngx_queues_api_should_recount(api, &checked->counted)) {
 
         if (!ngx_queues_api_abandoned(api)) {
             ngx_queues_api_get(api);
         }
 
     } else {
-        ngx_queues_api_answer_queue(api, NGX_HTTP_OK, &counted->queue, counted);
+        ngx_queues_api_answer_queue(api, NGX_HTTP_OK, &checked->counted.queue,
+                                    checked);
     }
 }
 
@@ -495,6 +501,7 @@ ngx_queues_api_counts_write(ngx_queues_json_t *out,
     ngx_queues_json_int(out, "visible", counts->visible);
     ngx_queues_json_int(out, "inFlight", counts->in_flight);
     ngx_queues_json_int(out, "delayed", counts->delayed);
+    ngx_queues_json_int(out, "running", counts->in_flight - counts->retrying);
     ngx_queues_json_int(out, "retrying", counts->retrying);
     ngx_queues_json_int(out, "deadLetterSource", counts->sources);
     ngx_queues_json_int(out, "oldestMessageAgeSeconds",

@@ -46,6 +46,7 @@ static const ngx_queues_api_options_t  ngx_queues_api_queues_options[] = {
 
 static const ngx_queues_api_surface_t  ngx_queues_api_queues_surface = {
     .conf.parse = ngx_queues_api_queues_parts,
+    .identify = ngx_queues_api_find,
     .label = ngx_string("queues"),
     .prefix = ngx_string("/v1/"),
     .tables = ngx_queues_api_queues_tables,

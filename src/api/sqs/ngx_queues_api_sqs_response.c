@@ -4,6 +4,7 @@
  */
 
 #include "ngx_queues_api_sqs_settings.h"
+#include "../core/ngx_queues_api_sends.h"
 
 
 #define NGX_QUEUES_SQS_XML     "<?xml version=\"1.0\"?>"
@@ -219,6 +220,9 @@ ngx_queues_sqs_fail(ngx_queues_sqs_t *sqs, ngx_uint_t error, const char *fmt,
         return ngx_queues_api_error(sqs->api, (ngx_queues_api_error_e) error,
                                     NULL, "%V", &message);
     }
+
+    (void) ngx_queues_api_send_rejected(sqs->api, NGX_HTTP_BAD_REQUEST,
+                                        NGX_QUEUES_CAUSE_OTHER, &message);
 
     message.data = ngx_pstrdup(sqs->pool, &message);
 

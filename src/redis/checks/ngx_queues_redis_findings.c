@@ -3,6 +3,7 @@
 
 #include "ngx_queues_redis_inspect.h"
 #include "../ngx_queues_redis_discovery.h"
+#include "../../stat/ngx_queues_stat_traffic.h"
 
 
 #define NGX_QUEUES_REDIS_FINDING_MAX  1024
@@ -247,6 +248,10 @@ ngx_queues_redis_finding_of_setup(ngx_queues_conf_main_t *qmcf,
         return ngx_queues_redis_inspect_map_incomplete()
                ? (u_char *) "all checks of the missing primary" : NULL;
 
+    case NGX_QUEUES_CHECK_PROJECT_FULL:
+        return ngx_queues_traffic_full_projects(qmcf, buf,
+                                                NGX_QUEUES_REDIS_EVIDENCE_MAX);
+
     case NGX_QUEUES_CHECK_DATA_LOSS:
         return ngx_queues_redis_finding_of_loss(buf);
 
@@ -391,6 +396,7 @@ ngx_queues_redis_risk(ngx_queues_conf_main_t *qmcf, ngx_queues_check_e check)
 
     if (check == NGX_QUEUES_CHECK_NO_REPLICA_WAIT
         || check == NGX_QUEUES_CHECK_TLS_UNVERIFIED
+        || check == NGX_QUEUES_CHECK_PROJECT_FULL
         || check == NGX_QUEUES_CHECK_DATA_LOSS
         || check == NGX_QUEUES_CHECK_DECLARATION_FAILING
         || (ngx_queues_check_bit(check) & NGX_QUEUES_CHECKS_OF_BACKLOG))

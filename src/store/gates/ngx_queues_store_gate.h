@@ -129,6 +129,11 @@ struct ngx_queues_gate_s {
 };
 
 
+/* "org/project" */
+#define ngx_queues_gate_project(gate)                                         \
+    ((ngx_str_t) { (gate)->path.len - (gate)->name.len - 1, (gate)->path.data })
+
+
 /*
  * A request's place or slot.  Its owner sets the event's handler.  The event is
  * posted when a new ticket turns out to need a place, and when it stops

@@ -340,7 +340,11 @@ const ngx_queues_function_t  ngx_queues_store_queue_count_function = {
     .name = "queue_count",
     .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_FALLBACK,
     .args = ngx_queues_store_queue_ref_columns,
-    .reply = ngx_queues_store_counted_columns
+    .reply = ngx_queues_columns(
+        ngx_queues_column_struct(ngx_queues_store_checked_t, counted,
+                                 ngx_queues_store_counted_columns),
+        ngx_queues_column_struct(ngx_queues_store_checked_t, verdict,
+                                 ngx_queues_store_verdict_columns))
 };
 
 const ngx_queues_function_t  ngx_queues_store_queue_list_function = {

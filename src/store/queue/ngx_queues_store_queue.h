@@ -21,6 +21,7 @@
 
 
 #include "ngx_queues_store_settings.h"
+#include "ngx_queues_store_verdict.h"
 #include "../core/ngx_queues_store_function.h"
 
 
@@ -244,6 +245,13 @@ typedef struct {
     ngx_queues_store_counts_t    counts;
     ngx_queues_store_totals_t    totals;
 } ngx_queues_store_counted_t;
+
+
+/* the reply of queue_count */
+typedef struct {
+    ngx_queues_store_counted_t   counted;
+    ngx_queues_store_verdict_t   verdict;
+} ngx_queues_store_checked_t;
 
 
 /* of list */

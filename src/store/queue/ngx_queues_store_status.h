@@ -14,7 +14,7 @@ typedef struct {
     ngx_queues_store_counts_t        counts;
     ngx_queues_store_totals_t        totals;
     ngx_queues_store_subscription_t  push;   /* empty id: there is none */
-    int64_t                          last_expired;  /* seconds, 0: never */
+    ngx_queues_store_verdict_t       verdict;
 } ngx_queues_store_status_t;
 
 

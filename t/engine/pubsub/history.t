@@ -202,7 +202,9 @@ sub count {
 
     splice @all, 0, 9 + 3 * $all[8];
 
-    while (my @row = splice @all, 0, 15) {
+    while (my @row = splice @all, 0, 22) {
+        splice @all, 0, 7 * $row[-1];       # the problems
+
         my $name = $row[0] =~ s/^gcp\.sub\.//r;
         my $s = $sub{$name} or next;
         my $there = $row[2] + $row[3] + $row[4];

@@ -38,7 +38,8 @@ sub page {
 
     splice @rest, 0, 3 * $largest;
 
-    while (my @row = splice @rest, 0, 15) {
+    while (my @row = splice @rest, 0, 22) {
+        splice @rest, 0, 7 * $row[-1];      # the problems
         push @{ $page{names} }, $row[0];
         $page{of}{ $row[0] } = {
             kind => $row[1], counts => "@row[2 .. 4]", oldest => $row[5],

@@ -257,7 +257,11 @@ sub _take_retrying {
     my $function = NgxQueues::Manifest::function('queue_count');
 
     return if NgxQueues::Manifest::reply_problem($function, $count);
-    return (splice @$count, -2)[0];
+
+    # the verdict and each of its problems have 7 elements
+    my $problems = NgxQueues::Manifest::named('queue_count', $count)->{problems};
+
+    return (splice @$count, -2 - 7 * (1 + @$problems))[0];
 }
 
 

@@ -1,0 +1,134 @@
+-- Gathers what problems/rules.lua needs to know about a queue or a Pub/Sub
+-- subscription.
+
+local Facts = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local History, Keys = require('queue.history'), require('queue.keys')
+local RateLimit, Settings = require('queue.rate_limit'), require('queue.settings')
+local Failing, Subscription = require('push.failing'), require('push.subscription')
+local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
+local Waiting = require('problems.waiting')
+local call, try, floor = redis.call, redis.pcall, math.floor
+
+local WINDOW = 300              -- seconds of history that describe the present
+local ENOUGH_ATTEMPTS = 10
+
+-- How old (s) a sample must be to measure from it.  A backlog that has started to shrink
+-- is reported sooner, or a recovery would still look like growth.
+local GROWTH_BASE, SHRINK_BASE = 60, 5
+
+
+local function push_facts(root, subscription)
+    local health, succeeded_at, failed_at, class, status, message, is_unserved
+        = Subscription.health_of(root, subscription)
+
+    return { url = subscription.url, is_paused = subscription.st == 'p',
+             health = health, is_unserved = is_unserved, succeeded_at = succeeded_at,
+             failed_at = failed_at, class = class, status = status, message = message,
+             failing_since = Failing.failure_series(subscription) or 0,
+             deliveries = tonumber(subscription.nd) or 0,
+             failures = tonumber(subscription.ne) or 0 }
+end
+
+
+local function topic_name(plan)
+    local id = call('HGET', Sub.sub(plan.root, plan.q), 't')
+
+    return id and try('HMGET', Topic.topic(plan.root, id), 'name')[1]
+end
+
+
+-- A history expires while its project is unused, and the totals are then old.
+local function is_in_use(plan, now)
+    return call('EXISTS', Keys.sampling(plan.root)) == 1
+           or now - (tonumber(call('HGET', plan.settings, 'ct')) or 0) * 1000 < Lib.DAY
+end
+
+
+local function add_attempts(attempts, counts)
+    attempts.failed = attempts.failed + counts.failed_attempts
+    attempts.total = attempts.total + counts.failed_attempts + counts.acknowledged
+    attempts.dead_lettered = attempts.dead_lettered + counts.dead_lettered
+end
+
+
+local function latest_attempts(plan, queue, since_sample, samples)
+    local attempts = { failed = 0, total = 0, dead_lettered = 0,
+                       is_unsampled = not samples[1] }
+
+    if queue.failed_attempts == 0
+        or not samples[1] and queue.backlog == 0 and not is_in_use(plan, Context.now())
+    then
+        return attempts
+    end
+
+    add_attempts(attempts, since_sample)
+
+    for _, sample in ipairs(samples) do
+        if attempts.total < ENOUGH_ATTEMPTS then
+            add_attempts(attempts, sample)
+        end
+    end
+
+    if attempts.total == 0 and queue.retrying > 0 then
+        add_attempts(attempts, queue)
+    end
+
+    return attempts
+end
+
+
+local function add_trend(queue, samples)
+    queue.grown = 0
+
+    for _, sample in ipairs(samples) do
+        local change, age = queue.backlog - sample.backlog, queue.now - sample.at
+
+        if not queue.change_per_minute
+            and age >= (change < 0 and SHRINK_BASE or GROWTH_BASE)
+        then
+            queue.change_per_minute = 60 * change / age
+        end
+
+        queue.grown, queue.grown_seconds = change, age
+    end
+end
+
+
+-- Adds the other facts to the result of Estimate.counts() or Count.of(), and returns it.
+-- subscription is the record of its push subscription, if it has one.  Times are in
+-- seconds.
+function Facts.read(plan, queue, subscription)
+    local now, since_sample, samples, wait = Context.now(), queue, {}, nil
+    local expired_at, dropped_at, max_backlog, packed_options
+        = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'mx', 'op'))
+    local options = Settings.options(packed_options)
+
+    queue.id, queue.topic = plan.q, plan.sub and topic_name(plan) or ''
+    queue.now, queue.retention = floor(now / 1000), plan.ret / 1000
+    queue.is_fifo, queue.is_paused = plan.fifo, options.is_paused
+    queue.is_held_by_rate = options.rate and RateLimit.is_holding(plan.root, plan.q)
+    queue.backlog = queue.visible + queue.in_flight
+    queue.max_backlog = tonumber(max_backlog) or 0
+    queue.last_expired = queue.expired > 0 and tonumber(expired_at) or 0
+    queue.last_dropped = tonumber(dropped_at) or 0
+    queue.sources = queue.sources
+                    or tonumber(try('HGET', Keys.sources(plan.root), plan.q)) or 0
+    queue.push = subscription and push_facts(plan.root, subscription)
+
+    if not plan.sub and queue.backlog + queue.failed_attempts > 0 then
+        since_sample, samples = History.latest(plan, queue, queue.now - WINDOW, queue.now)
+    end
+
+    queue.attempts = latest_attempts(plan, queue, since_sample, samples)
+    add_trend(queue, samples)
+
+    -- This takes several commands, and few queues need it.
+    function queue.longest_wait()
+        wait = wait or Waiting.longest(plan, queue, now)
+
+        return wait
+    end
+
+    return queue
+end

@@ -1,0 +1,250 @@
+-- What can be wrong with a queue or a Pub/Sub subscription.  docs/monitoring.md lists
+-- the problems, and src/api/core adds those that only nginx knows.
+--
+-- A rule gets the result of Facts.read(), and the problems that earlier rules found,
+-- by code.  It returns a message and advice, or nothing.  Both are plain text.
+--
+-- nginx omits a problem with one of these scopes:
+--
+--     push       If the credential may not list subscriptions
+--     backlog    If the queue is an archive
+--     unsampled  With "queues_history off".  A rule returns this as a third value.
+
+local Rules = ...
+local Limits, Waits = require('queue.limits'), require('retries.waits')
+local floor, max, min = math.floor, math.max, math.min
+local format, match = string.format, string.match
+
+local ERROR, WARNING, INFO = 0, 1, 2
+
+-- seconds
+local GROWING_AGE = 60              -- a younger backlog is only a burst
+local OLD_AGE = 900
+local RECENT_EXPIRY = 7 * 86400
+local RECENT_DROP = 600
+local BRIEF_FAILURE = 3
+
+local GROWING_MESSAGES = 5
+local PROVEN_DELIVERIES = 10
+local UNITS = { { 86400, 'day' }, { 3600, 'hour' }, { 60, 'minute' } }
+
+
+local function plural(count, noun)
+    return format('%.0f %s%s', count, noun, count == 1 and '' or 's')
+end
+
+
+local function duration(seconds)
+    for _, unit in ipairs(UNITS) do
+        if seconds >= 2 * unit[1] then
+            return plural(floor(seconds / unit[1]), unit[2])
+        end
+    end
+
+    return plural(max(0, seconds), 'second')
+end
+
+
+local function is_failing(failed, total)
+    return failed >= 5 and failed * 4 >= total or failed >= 3 and failed == total
+end
+
+
+-- One failure among many successes is also the last delivery for a while.
+local function is_isolated_failure(push, attempts)
+    return not push.is_unserved and push.failed_at - push.failing_since < BRIEF_FAILURE
+           and push.deliveries >= PROVEN_DELIVERIES
+           and not is_failing(push.failures, push.deliveries)
+           and not is_failing(attempts.failed, attempts.total)
+end
+
+
+local function delivery_advice(queue)
+    local push = queue.push
+    local location = match(push.url, '^location:([^/]*)')
+
+    if push.is_unserved or push.class == 'backlog' then
+        return "Check nginx's error log and the diagnostics."
+    end
+
+    return (location and format('Check the application behind "queues_push_target %s" '
+                                .. 'in nginx.conf. ', location)
+            or "Check the subscription's endpoint. ")
+           .. ((queue.is_paused or push.is_paused)
+               and 'nginx does not retry until you resume.'
+               or queue.backlog > 0 and 'nginx keeps retrying.'
+               or 'No message is waiting. This problem ends with the next successful '
+                  .. 'delivery.')
+end
+
+
+local function deliveries_failing(queue)
+    local push = queue.push
+
+    if push and push.health > 0 and not is_isolated_failure(push, queue.attempts) then
+        return push.message, delivery_advice(queue)
+    end
+end
+
+
+local function jobs_failing(queue)
+    local attempts = queue.attempts
+
+    -- Receiving a dead letter to inspect it is no failure.
+    if queue.push or queue.sources > 0 and queue.retrying == 0
+        or not is_failing(attempts.failed, attempts.total)
+    then
+        return
+    end
+
+    return format('%.0f of the last %.0f attempts failed.', attempts.failed,
+                  attempts.total),
+           queue.retrying > 0 and 'Read the failure reasons of the waiting retries.'
+           or attempts.dead_lettered > 0 and 'Read the reasons of the dead letters.'
+           or "Look for the cause in the failure reasons and the workers' logs.",
+           attempts.is_unsampled and queue.backlog == 0 and 'unsampled'
+end
+
+
+local function in_flight_limit(queue)
+    local limit = queue.is_fifo and Limits.CAP_FIFO or Limits.CAP
+
+    if queue.in_flight - min(queue.retrying, Waits.MAX_EXEMPT) >= limit then
+        return format('No new message is delivered until fewer than %d are running.',
+                      limit),
+               'Check that the workers acknowledge their messages.'
+    end
+end
+
+
+local function full(queue)
+    if queue.max_backlog > 0 and queue.backlog + queue.delayed >= queue.max_backlog then
+        return format('Sends are rejected until the queue has fewer than %s.',
+                      plural(queue.max_backlog, 'message')),
+               "Consume messages, or raise the queue's maximum backlog."
+    end
+end
+
+
+local function messages_dropped(queue)
+    local age = queue.now - queue.last_dropped
+
+    if queue.dropped > 0 and age < RECENT_DROP then
+        return format('%s dropped after too many attempts, most recently %s ago.',
+                      plural(queue.dropped, 'message'), duration(age)),
+               'Fix the subscriber. To keep such messages, set a dead-letter topic '
+               .. 'that has a subscription.'
+    end
+end
+
+
+local function paused(queue)
+    if queue.is_paused then
+        return 'No message is delivered until you resume the queue.',
+               'Resume it before its messages expire.'
+    end
+end
+
+
+local function subscription_paused(queue)
+    if queue.push and queue.push.is_paused then
+        return 'No message is pushed until you resume the subscription.',
+               'Resume it before the messages expire.'
+    end
+end
+
+
+local function dead_letters(queue)
+    if queue.sources > 0 and queue.visible > 0 then
+        return format('%s waiting. The oldest expires in %s.',
+                      plural(queue.visible, 'message'),
+                      duration(queue.retention - queue.oldest_age)),
+               'Read their reasons, fix the cause, and redrive them.'
+    end
+end
+
+
+local function is_rate_limited(queue)
+    return queue.is_held_by_rate and queue.visible > 0 and not queue.is_paused
+end
+
+
+local function has_waited(queue, seconds)
+    return queue.visible > 0 and queue.sources == 0 and queue.oldest_age > seconds
+           and queue.longest_wait() > seconds
+end
+
+
+local function describe_backlog(queue, found, growth)
+    return format('%s waiting%s. The oldest has waited %s.',
+                  plural(queue.visible, 'message'), growth,
+                  duration(queue.longest_wait())),
+           (next(found) or is_rate_limited(queue))
+           and 'Another problem of this queue may be the cause.'
+           or queue.push and "Check the subscription's concurrency and rate limits."
+           or queue.in_flight > queue.retrying and 'Add workers, or make them faster.'
+           or 'No job is running. Check the workers.'
+end
+
+
+local function backlog_growing(queue, found)
+    if queue.grown >= GROWING_MESSAGES and (queue.change_per_minute or 0) >= 0
+        and has_waited(queue, GROWING_AGE)
+    then
+        return describe_backlog(queue, found, format(', %.0f more than %s ago',
+                                queue.grown, duration(queue.grown_seconds)))
+    end
+end
+
+
+local function old_backlog(queue, found)
+    if not found.backlog_growing and has_waited(queue, OLD_AGE) then
+        return describe_backlog(queue, found, '')
+    end
+end
+
+
+local function expired(queue)
+    local age = queue.now - queue.last_expired
+
+    if queue.expired > 0 and age < RECENT_EXPIRY then
+        return format('%s expired unacknowledged, most recently %s ago.',
+                      plural(queue.expired, 'message'), duration(age)),
+               'Consume messages sooner, or raise the retention.'
+    end
+end
+
+
+local function retrying(queue, found)
+    if queue.retrying > 0 and not found.deliveries_failing and not found.jobs_failing then
+        return plural(queue.retrying, 'message') .. ' waiting for a retry.',
+               'Retries run by themselves when they are due.'
+    end
+end
+
+
+local function rate_limited(queue)
+    if is_rate_limited(queue) then
+        return "Workers wait for the queue's rate limit.",
+               'To go faster, raise the limit. More workers do not help.'
+    end
+end
+
+
+-- code, title, severity, rule and scope; the worst first
+Rules.LIST = {
+    { 'deliveries_failing', 'Deliveries are failing', ERROR, deliveries_failing, 'push' },
+    { 'jobs_failing', 'Jobs are failing', ERROR, jobs_failing },
+    { 'in_flight_limit', 'In-flight limit', ERROR, in_flight_limit },
+    { 'full', 'Full', ERROR, full },
+    { 'messages_dropped', 'Messages are dropped', ERROR, messages_dropped },
+    { 'paused', 'Paused', WARNING, paused },
+    { 'subscription_paused', 'Paused (subscription)', WARNING, subscription_paused,
+      'push' },
+    { 'dead_letters', 'Dead letters', WARNING, dead_letters },
+    { 'backlog_growing', 'Backlog is growing', WARNING, backlog_growing, 'backlog' },
+    { 'old_backlog', 'Old backlog', WARNING, old_backlog, 'backlog' },
+    { 'expired', 'Expired messages', WARNING, expired, 'backlog' },
+    { 'retrying', 'Retrying', INFO, retrying },
+    { 'rate_limited', 'Rate limited', INFO, rate_limited },
+}

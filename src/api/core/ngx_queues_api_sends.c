@@ -1,0 +1,96 @@
+
+#include "ngx_queues_api_sends.h"
+#include "ngx_queues_api_site.h"
+
+
+/* 0 if the request is no send to a known project */
+
+static ngx_uint_t
+ngx_queues_api_send_key(ngx_queues_api_t *api, ngx_queues_traffic_key_t *key)
+{
+    if (api->route == NULL || !(api->route->flags & NGX_QUEUES_API_SENDS)
+        || api->project.len == 0)
+    {
+        return 0;
+    }
+
+    *key = (ngx_queues_traffic_key_t) {
+        api->surface->sends_to, api->project, api->queue
+    };
+
+    if (api->ref.len > NGX_QUEUES_BASE_SHORT_LEN && api->ref.data[0] != 'n') {
+        key->kind = NGX_QUEUES_TRAFFIC_QUEUE_ID;
+        key->name = (ngx_str_t) { NGX_QUEUES_BASE_SHORT_LEN, api->ref.data + 1 };
+    }
+
+    return 1;
+}
+
+
+void
+ngx_queues_api_send_accepted(ngx_queues_api_t *api)
+{
+    ngx_queues_traffic_key_t  key;
+
+    if (!api->is_rejected && ngx_queues_api_send_key(api, &key)) {
+        ngx_queues_traffic_succeed(api->qmcf, &key);
+    }
+}
+
+
+ngx_uint_t
+ngx_queues_api_send_rejected(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_queues_cause_e cause, ngx_str_t *message)
+{
+    ngx_str_t                 name;
+    ngx_queues_traffic_key_t  key;
+
+    if (api->is_rejected || !ngx_queues_api_send_key(api, &key)) {
+        return 0;
+    }
+
+    api->is_rejected = 1;
+
+    if (api->is_unsigned) {
+        key.kind = NGX_QUEUES_TRAFFIC_UNSIGNED;
+        (void) ngx_queues_traffic_fail(api->qmcf, &key, cause, message);
+        return 0;
+    }
+
+    /* a fallback location handles the request */
+
+    if (api->respond && ngx_queues_api_fallback(api->op->request, status, &name))
+    {
+        return 0;
+    }
+
+    return ngx_queues_traffic_fail(api->qmcf, &key, cause, message);
+}
+
+
+void
+ngx_queues_api_send_failed(ngx_queues_api_t *api, ngx_queues_api_told_t *told)
+{
+    ngx_http_request_t *r = api->op->request;
+
+    ngx_queues_conf_loc_t  *qlcf;
+
+    qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
+
+    /* scanners, and sends to a resource that does not exist, mark nothing */
+
+    if (told->error == NGX_QUEUES_API_METHOD_NOT_ALLOWED
+        || told->error == NGX_QUEUES_API_QUEUE_NOT_FOUND
+        || told->error == NGX_QUEUES_API_NOT_FOUND
+        || (!qlcf->keyless && api->principal == NULL
+            && r->headers_in.authorization == NULL
+            && (qlcf->auth || ngx_queues_conf_is_denial(told->status))))
+    {
+        return;
+    }
+
+    (void) ngx_queues_api_send_rejected(api, told->status,
+                                    told->error == NGX_QUEUES_API_PROJECT_LIMIT
+                                    ? NGX_QUEUES_CAUSE_PROJECT_FULL
+                                    : NGX_QUEUES_CAUSE_OTHER, &told->message);
+}

@@ -1,0 +1,34 @@
+
+/*
+ * Counts accepted and rejected sends for the problems of their resource.  Each
+ * request counts once, and other operations are ignored.
+ */
+
+#ifndef _NGX_QUEUES_API_SENDS_H_INCLUDED_
+#define _NGX_QUEUES_API_SENDS_H_INCLUDED_
+
+
+#include "ngx_queues_api.h"
+
+
+#pragma GCC visibility push(hidden)
+
+
+void ngx_queues_api_send_accepted(ngx_queues_api_t *api);
+
+/* Counts an error response. */
+void ngx_queues_api_send_failed(ngx_queues_api_t *api,
+    ngx_queues_api_told_t *told);
+
+/*
+ * Call this before the response if that does not name the cause.  Returns as
+ * ngx_queues_traffic_fail().
+ */
+ngx_uint_t ngx_queues_api_send_rejected(ngx_queues_api_t *api,
+    ngx_uint_t status, ngx_queues_cause_e cause, ngx_str_t *message);
+
+
+#pragma GCC visibility pop
+
+
+#endif /* _NGX_QUEUES_API_SENDS_H_INCLUDED_ */
