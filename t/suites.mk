@@ -14,7 +14,7 @@ ALL_TESTS := $(filter-out t/deb/%,$(call tests,*/* */*/*))
 TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
     docs/cli_docs docs/shapes docs/run docs/examples docs/backup* docs/harness \
     docs/openapi pubsub/grpc_* compat/grpc \
-    admin/prometheus pubsub/*client pubsub/push_oidc push/clients \
+    admin/prometheus admin/agreement pubsub/*client pubsub/push_oidc push/clients \
     push/location_modules \
     push/location_php queen/client sqs/*client queues/consumer_loop \
     enqueue/*client replies/*client gates/apps*)
@@ -41,6 +41,7 @@ SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
 # without sanitizers (secret_memory, body_limits and queen/metrics).
 
 QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
+    admin/rejections \
     auth/auth auth/jwt auth/keys_file auth/secret_memory \
     backlog/cleanup backlog/read backlog/send \
     cli/doctor cli/story \

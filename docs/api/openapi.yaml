@@ -787,7 +787,7 @@ components:
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
     range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
-    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, retrying, delayed], default: visible}}
+    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, running, retrying, delayed], default: visible}}
 
   responses:
     Error:
@@ -834,6 +834,20 @@ components:
       properties:
         durationSeconds: {type: integer, minimum: 1, maximum: 86400, description: 'Without it, the pause lasts until a resume'}
 
+    Problems:
+      type: array
+      description: What is wrong with the resource, worst first
+      items:
+        type: object
+        required: [code, title, severity, rank, message, advice]
+        properties:
+          code: {type: string, description: Later versions can add codes}
+          title: {type: string}
+          severity: {type: string, enum: [error, warning, info]}
+          rank: {type: integer, description: 'For sorting: lower is worse. The values can change between versions.'}
+          message: {type: string, description: 'Plain text, which can quote a sender or an endpoint'}
+          advice: {type: string}
+
     Gate:
       type: object
       required: [name, state, maxConcurrency, maxConcurrencyPerGroup, maxWaiting, counts]
@@ -844,6 +858,7 @@ components:
         maxConcurrency: {type: integer}
         maxConcurrencyPerGroup: {type: integer}
         maxWaiting: {type: integer}
+        problems: {$ref: '#/components/schemas/Problems'}
         counts:
           type: object
           required: [running, waiting]
@@ -998,6 +1013,7 @@ components:
           properties:
             visible: {$ref: '#/components/schemas/Count'}
             inFlight: {$ref: '#/components/schemas/Count'}
+            running: {$ref: '#/components/schemas/Count', description: The part of inFlight that does not wait for a retry}
             retrying: {$ref: '#/components/schemas/Count', description: The part of inFlight that waits for a retry}
             delayed: {$ref: '#/components/schemas/Count'}
             deadLetterSource: {$ref: '#/components/schemas/Count'}
@@ -1028,6 +1044,9 @@ components:
             deadLettered: {$ref: '#/components/schemas/Count'}
             failedAttempts: {$ref: '#/components/schemas/Count', description: Deliveries that failed. Postponements do not count.}
         lastExpiredAt: {$ref: '#/components/schemas/Timestamp'}
+        backlogChangePerMinute: {type: number, description: Absent if it is unknown}
+        problems: {$ref: '#/components/schemas/Problems'}
+        deliveriesChecked: {type: boolean, description: 'Present and false if the credential lacks queues.subscriptions.list'}
         subscription:
           type: [object, 'null']
           required: [subscription, state, status]
@@ -1205,7 +1224,8 @@ components:
           maxItems: 10
           items:
             type: object
-            required: [receiptHandle, visibilityTimeoutSeconds]
+            required: [receiptHandle]
+            description: 'visibilityTimeoutSeconds is required, except beside reason or attempted, where its default is 0'
             properties:
               receiptHandle: {type: string}
               visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}

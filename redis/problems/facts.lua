@@ -100,8 +100,8 @@ end
 -- seconds.
 function Facts.read(plan, queue, subscription)
     local now, since_sample, samples, wait = Context.now(), queue, {}, nil
-    local expired_at, dropped_at, max_backlog, packed_options
-        = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'mx', 'op'))
+    local expired_at, dropped_at, max_backlog, packed_options, cursor, batched
+        = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'mx', 'op', 'cur', 'nb'))
     local options = Settings.options(packed_options)
 
     queue.id, queue.topic = plan.q, plan.sub and topic_name(plan) or ''
@@ -125,7 +125,7 @@ function Facts.read(plan, queue, subscription)
 
     -- This takes several commands, and few queues need it.
     function queue.longest_wait()
-        wait = wait or Waiting.longest(plan, queue, now)
+        wait = wait or Waiting.longest(plan, queue, cursor or '0-0', batched)
 
         return wait
     end

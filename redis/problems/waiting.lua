@@ -11,8 +11,7 @@ local call, earlier = redis.call, Lib.earlier
 local SAMPLED_GROUPS = 10
 
 
-local function standard_since(plan)
-    local cursor = call('HGET', plan.hot, 'cur') or '0-0'
+local function standard_since(plan, cursor)
     local unread = call('XRANGE', plan[Key.messages], '(' .. cursor, '+', 'COUNT', '1')[1]
     local due = Lib.first_score(plan[Key.deadlines], Groups.UNPARKED)
 
@@ -24,41 +23,51 @@ local function standard_since(plan)
 end
 
 
--- Messages behind a group's waiting retry do wait.
-local function fifo_since(plan)
-    local since = earlier(Lib.first_score(plan[Key.ready_groups]),
-                          Lib.first_score(plan[Key.deadlines]))
+-- The ready time of the first unreceived message in the oldest groups, or nothing.
+local function oldest_unreceived(plan)
+    local names = call('ZRANGE', plan[Key.group_ages], '0', SAMPLED_GROUPS - 1)
 
-    for _, name in ipairs(call('ZRANGE', plan[Key.group_ages], '0', SAMPLED_GROUPS - 1)) do
-        local group = not Context.spent() and Fifo.read_group(plan, name)
-        local value = group and group.h <= group.t
-                      and Fifo.read_message(plan, group, group.h)
+    for index, record in ipairs(names[1] and call('HMGET', plan[Key.groups], unpack(names))
+                                or {}) do
+        local group = record and Fifo.group(names[index], record)
+
+        -- Without a record of its receives, a group's first message may be in a batch.
+        local sequence = group and group.h + (group.received and 0 or 1)
+        local value = group and sequence <= group.t
+                      and Fifo.read_message(plan, group, sequence)
 
         if value then
             local sent, _, due = Fifo.head(value)
 
             Context.spend(#value)
-            since = earlier(since, due or sent)
+
+            return due or sent
         end
     end
-
-    return since
 end
 
 
--- Returns the longest wait in seconds.  counts is the result of Estimate.counts().
-function Waiting.longest(plan, counts, now)
+local function fifo_since(plan)
+    return earlier(earlier(Lib.first_score(plan[Key.ready_groups]),
+                           Lib.first_score(plan[Key.deadlines])), oldest_unreceived(plan))
+end
+
+
+-- Returns the longest wait in seconds.  counts is the result of Estimate.counts(), and
+-- cursor and batched are the state fields cur and nb.
+function Waiting.longest(plan, counts, cursor, batched)
     if counts.in_flight + counts.failed_attempts + counts.delayed == 0 then
         return counts.oldest_age - plan.delay
     end
 
-    local since = earlier((plan.fifo and fifo_since or standard_since)(plan),
-                          Lib.first_score(plan[Key.batch_deadlines]))
+    local now = Context.now()
+    local since = earlier((plan.fifo and fifo_since or standard_since)(plan, cursor),
+                          batched ~= '0' and Lib.first_score(plan[Key.batch_deadlines]))
 
     if since and since <= now then
         return math.min(counts.oldest_age, math.floor((now - since) / 1000))
     end
 
-    -- Only parked retries are visible, and they have no due time.
-    return counts.in_flight > counts.retrying and 0 or counts.oldest_age
+    -- Parked retries have no due time, but they wait if nothing is running.
+    return (plan.fifo or counts.in_flight > counts.retrying) and 0 or counts.oldest_age
 end

@@ -450,7 +450,7 @@ local function points_from(pattern, points, latest, first)
         step, ends = point_at(pattern, points, position, latest)
     end
 
-    Context.spend(#points)
+    Context.work = Context.work + #points
 
     return by_step
 end

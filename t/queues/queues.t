@@ -35,11 +35,12 @@ sub queue {
         . '"deadLettersOnExpiry":false,"retryPolicy":null,"state":"active",'
         . "\"createdAt\":\"$time\",\"updatedAt\":\"$time\""
         . (defined $counts ? ",\"counts\":\\{$counts}" : '')
-        . (defined $is{totals} ? ",\"totals\":\\{$is{totals}},\"schedules\":\\[]" : '')
+        . (defined $is{totals} ? ",\"totals\":\\{$is{totals}},\"problems\":\\[],\"schedules\":\\[]"
+                               : '')
         . '}$';
 }
 
-our $empty = '"visible":0,"inFlight":0,"delayed":0,"retrying":0,"deadLetterSource":0,'
+our $empty = '"visible":0,"inFlight":0,"delayed":0,"running":0,"retrying":0,"deadLetterSource":0,'
              . '"oldestMessageAgeSeconds":0,"approximateBytes":0,"approximateDiskBytes":0';
 our $nothing = '"sent":0,"acknowledged":0,"expired":0,"deadLettered":0,"failedAttempts":0';
 
@@ -181,6 +182,6 @@ __DATA__
 --- error_code eval: [201, 200, 200, 202, 200, 200, 404]
 --- response_body_like eval
 ['^\{"messages":\[', '"body":"1"',
- '"visible":1,"inFlight":1,"delayed":1,"retrying":0,"deadLetterSource":0,"oldestMessageAgeSeconds":[0-9],"approximateBytes":[1-9]\d+,"approximateDiskBytes":0},"totals":\{"sent":3,' . $::nothing =~ s/^.*?,//r . '},"schedules":\[]}$',
+ '"visible":1,"inFlight":1,"delayed":1,"running":1,"retrying":0,"deadLetterSource":0,"oldestMessageAgeSeconds":[0-9],"approximateBytes":[1-9]\d+,"approximateDiskBytes":0},"totals":\{"sent":3,' . $::nothing =~ s/^.*?,//r . '},"problems":\[\],"schedules":\[]}$',
  '^\{}$', main::queue("a", counts => $::empty, totals => $::nothing), '^\{"messages":\[\]}$',
  "queue_not_found"]

@@ -26,7 +26,7 @@ __DATA__
 --- error_code eval: [201, 201, 200, 200, 200]
 --- response_body_like eval
 ['jobs', 'messageId', 'running',
- ('"inFlight":1,"delayed":0,"retrying":0,.*"failedAttempts":0\}') x 2]
+ ('"inFlight":1,"delayed":0,"running":1,"retrying":0,.*"failedAttempts":0\}') x 2]
 
 === peek does not list it as retrying
 --- request eval
@@ -34,10 +34,10 @@ __DATA__
 --- error_code eval: [200, 200]
 --- response_body_like eval: ['"body":"running"', '^\{"messages":\[\],"nextPageToken":null\}']
 
-=== the error for an unknown state names all four
+=== the error for an unknown state names all of them
 --- request eval: "GET $::queues/jobs/messages?state=failed"
 --- error_code: 400
---- response_body_like: must be \\"visible\\", \\"inFlight\\", \\"retrying\\" or \\"delayed\\"
+--- response_body_like: must be \\"visible\\", \\"inFlight\\", \\"running\\", \\"retrying\\" or \\"delayed\\"
 
 === the plain list has no counts
 --- request eval: "GET $::queues"

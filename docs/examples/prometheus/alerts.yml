@@ -5,15 +5,73 @@
 # Per-node metrics are summed or evaluated for each node.
 
 groups:
+  # The server decides what is wrong with a resource. These rules decide only how
+  # long a problem must last. max_over_time() bridges short interruptions.
+  - name: queues-problems
+    rules:
+      - alert: QueuesFailing
+        expr: >
+          max by (organization, project, queue, gate, code) (
+            max_over_time(queues_problem{severity="error"}[1m]))
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}{{ $labels.gate }}: {{ $labels.code }}"
+          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+
+      # A paused queue alerts only if messages wait in it.
+      - alert: QueuesNeedsAttention
+        expr: >
+          max by (organization, project, queue, gate, code) (
+            max_over_time(queues_problem{severity="warning", code!~"dead_letters|expired"}[3m]))
+          unless on (organization, project, queue) queues_queue_messages{state="visible"} == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}{{ $labels.gate }}: {{ $labels.code }}"
+          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+
+      # The next two problems last for days, so they alert only after new messages.
+      # If no queue has the problem, as with Pub/Sub's dead letters, the alert names
+      # the project.
+      - alert: QueuesDeadLetters
+        expr: >
+          max by (organization, project, queue, code) (queues_problem{code="dead_letters"})
+          and on (organization, project, queue) increase(queues_queue_messages_sent_total[10m]) > 0
+          or on (organization, project)
+          max by (organization, project) (increase(queues_messages_dead_lettered_total[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }}{{ with $labels.queue }} {{ . }}{{ end }}: new dead letters"
+          description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them."
+
+      - alert: QueuesMessagesExpired
+        expr: >
+          max by (organization, project, queue, code) (queues_problem{code="expired"})
+          and on (organization, project, queue) increase(queues_queue_messages_expired_total[1h]) > 0
+          or max by (organization, project) (increase(queues_messages_expired_total[1h])) > 0
+          unless on (organization, project) increase(queues_queue_messages_expired_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }}{{ with $labels.queue }} {{ . }}{{ end }}: messages expired before they were acknowledged"
+
+      # For subscriptions that the metrics omit.
+      - alert: QueuesMessagesDropped
+        expr: >
+          max by (organization, project) (increase(queues_messages_dropped_total[5m])) > 0
+          unless on (organization, project) queues_problem{code="messages_dropped"}
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }}: messages were dropped after too many deliveries"
+          description: "A subscription needs a dead-letter topic that has a subscription."
+
   - name: queues-archives
     rules:
-      # The queues that copy= fills. Their messages are meant to expire, so the
-      # backlog and expiry alerts ignore them. List your archives' names here.
-      - record: queues:archive
-        expr: >
-          group by (organization, project, queue) (
-            queues_queue_messages{queue=~"archive|archive[.]fifo"})
-
       - alert: QueuesCopiesMissing
         expr: >
           sum by (outcome) (
@@ -143,7 +201,7 @@ groups:
           description: "Redis may reject writes, and a crash loses messages. Check the disk and the Redis log."
 
       - alert: QueuesRedisRejectsRequests
-        expr: queues_redis_risk{check=~"sends_paused|missing_commands|writes_rejected"} == 1
+        expr: queues_redis_risk{check=~"sends_paused|missing_commands|writes_rejected|project_full"} == 1
         for: 1m
         labels:
           severity: critical
@@ -153,7 +211,7 @@ groups:
 
       # Every other check, except the notes and those with a rule of their own.
       - alert: QueuesRedisRisk
-        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|data_loss|declaration_failing|backlog_path|backlog_unshared|backlog_foreign|backlog_loss|backlog_full|backlog_forgotten|disk_error|eviction|shared_cache|partial_wait|min_replicas|low_quorum"} == 1
+        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|project_full|data_loss|declaration_failing|backlog_path|backlog_unshared|backlog_foreign|backlog_loss|backlog_full|backlog_forgotten|disk_error|eviction|shared_cache|partial_wait|min_replicas|low_quorum"} == 1
         for: 2m
         labels:
           severity: warning
@@ -182,15 +240,6 @@ groups:
         annotations:
           summary: "Sends are rejected for lack of space ({{ $labels.reason }})"
           description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit."
-
-      # Scanners send no signature, so "missing" is left out.
-      - alert: QueuesSignaturesRejected
-        expr: sum by (reason) (increase(queues_signature_failures_total{reason!="missing"}[10m])) > 0
-        labels:
-          severity: warning
-        annotations:
-          summary: "Webhooks are rejected for their signature ({{ $labels.reason }})"
-          description: "If the provider sent them, check the secret file and the clock. Some providers do not retry."
 
       - alert: QueuesRedisDataDamaged
         expr: increase(queues_redis_damage_total[10m]) > 0
@@ -251,86 +300,10 @@ groups:
           severity: info
         annotations:
           summary: "Metrics omit some queues or projects"
-          description: "Adjust the queues= and project= parameters of queues_metrics."
+          description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics."
 
-  - name: queues-messages
+  - name: queues-projects
     rules:
-      - alert: QueuesOldMessages
-        expr: >
-          max by (organization, project, queue) (
-            queues_queue_oldest_message_age_seconds) > 900
-          unless queues:archive
-          unless max by (organization, project, queue) (queues_queue_paused) == 1
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: the oldest message is {{ $value | humanizeDuration }} old"
-          description: "Consumers are slow or down. If this is a dead-letter queue, exclude it from the rule by name."
-
-      - alert: QueuesBacklogGrows
-        expr: >
-          max by (organization, project, queue) (
-            queues_queue_messages{state="visible"}) > 1000
-          and
-          max by (organization, project, queue) (
-            deriv(queues_queue_messages{state="visible"}[30m])) > 0
-          unless queues:archive
-          unless max by (organization, project, queue) (queues_queue_paused) == 1
-        for: 30m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanize }} messages are waiting and the backlog is growing"
-
-      # Replaces the two rules above while a queue is paused.
-      - alert: QueuesPausedWithBacklog
-        expr: >
-          max by (organization, project, queue) (
-            queues_queue_messages{state="visible"}) > 0
-          and max by (organization, project, queue) (queues_queue_paused) == 1
-        for: 20m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: the queue is paused, and {{ $value | humanize }} messages are waiting"
-          description: "They expire at the end of their retention. Run 'queuectl queues resume QUEUE'."
-
-      # Messages that count toward the in-flight limit, which exempts up to a
-      # million waiting retries. Pub/Sub subscriptions do not report any.
-      - record: queues:running
-        expr: >
-          max by (organization, project, queue) (
-            queues_queue_messages{state="in_flight"}
-              - ignoring (state) clamp_max(queues_queue_retrying_messages, 1000000)
-            or ignoring (state) queues_queue_messages{state="in_flight"})
-
-      # The limit is 120,000, or 20,000 in a FIFO queue. No label gives the kind,
-      # so the second range also matches a standard queue that stays within it.
-      - alert: QueuesInFlightLimit
-        expr: queues:running >= 119000 or queues:running >= 19800 <= 20010
-        for: 10m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanize }} messages are running, at or near the in-flight limit"
-          description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
-
-      # Over a quarter of the finished attempts failed, and at least five.
-      - alert: QueuesJobsFailing
-        expr: >
-          max by (organization, project, queue) (
-            increase(queues_queue_failed_attempts_total[15m])
-              / (increase(queues_queue_failed_attempts_total[15m])
-                 + increase(queues_queue_messages_acknowledged_total[15m]))
-            and increase(queues_queue_failed_attempts_total[15m]) >= 5) > 0.25
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: {{ $value | humanizePercentage }} of attempts fail"
-          description: "For the reasons, run 'queuectl messages reasons QUEUE', also on its dead-letter queue."
-
       - alert: QueuesProjectMemoryHigh
         expr: >
           max by (organization, project) (
@@ -341,39 +314,6 @@ groups:
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} uses {{ $value | humanizePercentage }} of its memory limit"
           description: "At the limit, its sends are rejected. Find its largest queues in queues_resource_bytes."
-
-      - alert: QueuesDeadLetters
-        expr: >
-          max by (organization, project) (
-            increase(queues_messages_dead_lettered_total[10m])) > 0
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} has new dead letters"
-          description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix a cause, then run 'queuectl messages retry DEAD_LETTER_QUEUE --reason REASON'."
-
-      - alert: QueuesMessagesDropped
-        expr: >
-          max by (organization, project) (
-            increase(queues_messages_dropped_total[10m])) > 0
-        labels:
-          severity: critical
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }}: messages were dropped after too many deliveries"
-          description: "The subscription has no dead-letter topic."
-
-      - alert: QueuesMessagesExpired
-        expr: >
-          max by (organization, project) (
-            increase(queues_messages_expired_total[1h])) > 0
-          unless on (organization, project) queues:archive
-          or max by (organization, project) (
-            increase(queues_queue_messages_expired_total[1h])
-            unless on (organization, project, queue) queues:archive) > 0
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }}: messages expired before they were acknowledged"
 
   - name: queues-deliveries
     rules:
@@ -387,33 +327,3 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of push deliveries fail ({{ $labels.api }})"
           description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info."
-
-      - alert: QueuesPushFailing
-        expr: max by (organization, project, queue) (queues_queue_push_failing) == 1
-        for: 15m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: the push subscription is failing"
-
-  - name: queues-gates
-    rules:
-      - alert: QueuesGateRejects
-        expr: >
-          sum by (organization, project, gate, outcome) (
-            rate(queues_gate_requests_total{outcome=~"full|timeout|unavailable|unreachable"}[2m])) > 0
-        for: 5m
-        labels:
-          severity: critical
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.gate }}: requests fail at the gate ({{ $labels.outcome }})"
-          description: "Run 'queuectl gates list', and check the application."
-
-      - alert: QueuesGatePaused
-        expr: max by (organization, project, gate) (queues_gate_paused) == 1
-        for: 10m
-        labels:
-          severity: critical
-        annotations:
-          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.gate }}: the gate has been paused for 10 minutes"
-          description: "No request reaches the application. Run 'queuectl gates resume {{ $labels.gate }}'."

@@ -371,256 +371,7 @@ tests:
               severity: info
             exp_annotations:
               summary: Metrics omit some queues or projects
-              description: "Adjust the queues= and project= parameters of queues_metrics."
-
-  - name: consumers are behind; each queue once, whichever node tells of it
-    interval: 1m
-    input_series:
-      - series: queues_queue_oldest_message_age_seconds{job="queues", instance="a", organization="o", project="p", queue="q"}
-        values: 0+60x60
-      - series: queues_queue_oldest_message_age_seconds{job="queues", instance="b", organization="o", project="p", queue="q"}
-        values: 0+60x60
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="q", state="visible"}
-        values: 2000+10x90
-      - series: queues_queue_messages{job="queues", instance="b", organization="o", project="p", queue="q", state="visible"}
-        values: 2000+10x90
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="full", state="visible"}
-        values: 5000x90
-    alert_rule_test:
-      - alertname: QueuesOldMessages
-        eval_time: 15m
-      - alertname: QueuesOldMessages
-        eval_time: 30m
-        exp_alerts:
-          - exp_labels:
-              severity: warning
-              organization: o
-              project: p
-              queue: q
-            exp_annotations:
-              summary: "o/p q: the oldest message is 30m 0s old"
-              description: "Consumers are slow or down. If this is a dead-letter queue, exclude it from the rule by name."
-      - alertname: QueuesBacklogGrows
-        eval_time: 20m
-      - alertname: QueuesBacklogGrows
-        eval_time: 50m
-        exp_alerts:
-          - exp_labels:
-              severity: warning
-              organization: o
-              project: p
-              queue: q
-            exp_annotations:
-              summary: "o/p q: 2.5k messages are waiting and the backlog is growing"
-
-  - name: a paused queue with a backlog has one alert
-    interval: 1m
-    input_series:
-      - series: queues_queue_paused{job="queues", instance="a", organization="o", project="p", queue="q"}
-        values: 1x60
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="q", state="visible"}
-        values: 2000+10x60
-      - series: queues_queue_oldest_message_age_seconds{job="queues", instance="a", organization="o", project="p", queue="q"}
-        values: 0+60x60
-      - series: queues_queue_paused{job="queues", instance="a", organization="o", project="p", queue="empty"}
-        values: 1x60
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="empty", state="visible"}
-        values: 0x60
-      - series: queues_queue_paused{job="queues", instance="a", organization="o", project="p", queue="active"}
-        values: 0x60
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="active", state="visible"}
-        values: 5x60
-    alert_rule_test:
-      - alertname: QueuesOldMessages
-        eval_time: 50m
-      - alertname: QueuesBacklogGrows
-        eval_time: 50m
-      - alertname: QueuesPausedWithBacklog
-        eval_time: 15m
-      - alertname: QueuesPausedWithBacklog
-        eval_time: 50m
-        exp_alerts:
-          - exp_labels: { severity: warning, organization: o, project: p, queue: q }
-            exp_annotations:
-              summary: "o/p q: the queue is paused, and 2.5k messages are waiting"
-              description: "They expire at the end of their retention. Run 'queuectl queues resume QUEUE'."
-
-  - name: queues stay at their in-flight limit
-    interval: 1m
-    input_series:
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="standard", state="in_flight"}
-        values: 120000x30
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="fifo", state="in_flight"}
-        values: 20000x30
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="busy", state="in_flight"}
-        values: 10000+1000x30
-    alert_rule_test:
-      - alertname: QueuesInFlightLimit
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: { severity: warning, organization: o, project: p, queue: standard }
-            exp_annotations:
-              summary: "o/p standard: 120k messages are running, at or near the in-flight limit"
-              description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
-          - exp_labels: { severity: warning, organization: o, project: p, queue: fifo }
-            exp_annotations:
-              summary: "o/p fifo: 20k messages are running, at or near the in-flight limit"
-              description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
-
-  - name: a million waiting retries do not count toward the in-flight limit
-    interval: 1m
-    input_series:
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="waiting", state="in_flight"}
-        values: 200000x30
-      - series: queues_queue_retrying_messages{job="queues", instance="a", organization="o", project="p", queue="waiting"}
-        values: 199990x30
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="both", state="in_flight"}
-        values: 170000x30
-      - series: queues_queue_retrying_messages{job="queues", instance="a", organization="o", project="p", queue="both"}
-        values: 50000x30
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="p", queue="flooded", state="in_flight"}
-        values: 1120000x30
-      - series: queues_queue_retrying_messages{job="queues", instance="a", organization="o", project="p", queue="flooded"}
-        values: 1120000x30
-    alert_rule_test:
-      - alertname: QueuesInFlightLimit
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: { severity: warning, organization: o, project: p, queue: both }
-            exp_annotations:
-              summary: "o/p both: 120k messages are running, at or near the in-flight limit"
-              description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
-          - exp_labels: { severity: warning, organization: o, project: p, queue: flooded }
-            exp_annotations:
-              summary: "o/p flooded: 120k messages are running, at or near the in-flight limit"
-              description: "At the limit, new messages are not delivered. Check that consumers acknowledge their messages."
-
-  - name: jobs fail
-    interval: 1m
-    input_series:
-      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="all"}
-        values: 0x20 300x40
-      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="all"}
-        values: 0x60
-      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="half"}
-        values: 0+10x60
-      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="half"}
-        values: 0+10x60
-      - series: queues_queue_failed_attempts_total{job="queues", instance="b", organization="o", project="p", queue="half"}
-        values: 0+10x60
-      - series: queues_queue_messages_acknowledged_total{job="queues", instance="b", organization="o", project="p", queue="half"}
-        values: 0+10x60
-      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="few"}
-        values: 0+10x60
-      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="few"}
-        values: 0+100x60
-      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="once"}
-        values: 0x20 1x40
-      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="once"}
-        values: 0x60
-      - series: queues_queue_failed_attempts_total{job="queues", instance="a", organization="o", project="p", queue="idle"}
-        values: 300x60
-      - series: queues_queue_messages_acknowledged_total{job="queues", instance="a", organization="o", project="p", queue="idle"}
-        values: 0x60
-    alert_rule_test:
-      - alertname: QueuesJobsFailing
-        eval_time: 4m
-      - alertname: QueuesJobsFailing
-        eval_time: 30m
-        exp_alerts:
-          - exp_labels: { severity: warning, organization: o, project: p, queue: all }
-            exp_annotations:
-              summary: "o/p all: 100% of attempts fail"
-              description: "For the reasons, run 'queuectl messages reasons QUEUE', also on its dead-letter queue."
-          - exp_labels: { severity: warning, organization: o, project: p, queue: half }
-            exp_annotations:
-              summary: "o/p half: 50% of attempts fail"
-              description: "For the reasons, run 'queuectl messages reasons QUEUE', also on its dead-letter queue."
-
-  - name: messages are lost to their consumers
-    interval: 1m
-    input_series:
-      - series: queues_messages_dead_lettered_total{job="queues", instance="a", organization="o", project="p"}
-        values: 3x5 4x60
-      - series: queues_messages_dropped_total{job="queues", instance="a", organization="o", project="p"}
-        values: 0x5 1x60
-      - series: queues_messages_expired_total{job="queues", instance="a", organization="o", project="p"}
-        values: 0x5 1x120
-      - series: queues_messages_expired_total{job="queues", instance="a", organization="o", project="other"}
-        values: 9x120
-    alert_rule_test:
-      - alertname: QueuesDeadLetters
-        eval_time: 4m
-      - alertname: QueuesDeadLetters
-        eval_time: 8m
-        exp_alerts:
-          - exp_labels:
-              severity: warning
-              organization: o
-              project: p
-            exp_annotations:
-              summary: o/p has new dead letters
-              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix a cause, then run 'queuectl messages retry DEAD_LETTER_QUEUE --reason REASON'."
-      - alertname: QueuesDeadLetters
-        eval_time: 30m
-      - alertname: QueuesMessagesDropped
-        eval_time: 8m
-        exp_alerts:
-          - exp_labels:
-              severity: critical
-              organization: o
-              project: p
-            exp_annotations:
-              summary: "o/p: messages were dropped after too many deliveries"
-              description: The subscription has no dead-letter topic.
-      - alertname: QueuesMessagesExpired
-        eval_time: 30m
-        exp_alerts:
-          - exp_labels:
-              severity: warning
-              organization: o
-              project: p
-            exp_annotations:
-              summary: "o/p: messages expired before they were acknowledged"
-      - alertname: QueuesMessagesExpired
-        eval_time: 90m
-
-  - name: an archive causes no alert, and hides no other queue's expiry
-    interval: 1m
-    input_series:
-      - series: queues_messages_expired_total{job="queues", instance="a", organization="o", project="quiet"}
-        values: 0+10x90
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="quiet", queue="archive", state="visible"}
-        values: 2000+10x90
-      - series: queues_queue_oldest_message_age_seconds{job="queues", instance="a", organization="o", project="quiet", queue="archive"}
-        values: 604800x90
-      - series: queues_queue_messages_expired_total{job="queues", instance="a", organization="o", project="quiet", queue="archive"}
-        values: 0+10x90
-      - series: queues_queue_messages_expired_total{job="queues", instance="a", organization="o", project="quiet", queue="inbox"}
-        values: 0x90
-      - series: queues_messages_expired_total{job="queues", instance="a", organization="o", project="losing"}
-        values: 0+10x90
-      - series: queues_queue_messages{job="queues", instance="a", organization="o", project="losing", queue="archive", state="visible"}
-        values: 2000+10x90
-      - series: queues_queue_oldest_message_age_seconds{job="queues", instance="a", organization="o", project="losing", queue="archive"}
-        values: 604800x90
-      - series: queues_queue_messages_expired_total{job="queues", instance="a", organization="o", project="losing", queue="archive"}
-        values: 0+10x90
-      - series: queues_queue_messages_expired_total{job="queues", instance="a", organization="o", project="losing", queue="inbox"}
-        values: 0x20 1x70
-    alert_rule_test:
-      - alertname: QueuesOldMessages
-        eval_time: 60m
-      - alertname: QueuesBacklogGrows
-        eval_time: 60m
-      - alertname: QueuesMessagesExpired
-        eval_time: 15m
-      - alertname: QueuesMessagesExpired
-        eval_time: 60m
-        exp_alerts:
-          - exp_labels: { severity: warning, organization: o, project: losing }
-            exp_annotations:
-              summary: "o/losing: messages expired before they were acknowledged"
+              description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics."
 
   - name: copies are skipped
     interval: 1m
@@ -661,23 +412,6 @@ tests:
             exp_annotations:
               summary: 25% of push deliveries fail (queues)
               description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info."
-
-  - name: no node delivers a subscription
-    interval: 1m
-    input_series:
-      - series: queues_queue_push_failing{job="queues", instance="a", organization="o", project="p", queue="q"}
-        values: 1x30
-      - series: queues_queue_push_failing{job="queues", instance="a", organization="o", project="p", queue="healthy"}
-        values: 0x30
-    alert_rule_test:
-      - alertname: QueuesPushFailing
-        eval_time: 10m
-      - alertname: QueuesPushFailing
-        eval_time: 20m
-        exp_alerts:
-          - exp_labels: { severity: warning, organization: o, project: p, queue: q }
-            exp_annotations:
-              summary: "o/p q: the push subscription is failing"
 
   - name: one shard is down
     interval: 1m
@@ -737,26 +471,6 @@ tests:
       - alertname: QueuesSendsRejected
         eval_time: 12m
 
-  - name: a wrong signature alerts, and a missing one does not
-    interval: 1m
-    input_series:
-      - series: queues_signature_failures_total{job="queues", instance="a", reason="invalid"}
-        values: 0 0 0 1x13
-      - series: queues_signature_failures_total{job="queues", instance="a", reason="missing"}
-        values: 0+5x16
-    alert_rule_test:
-      - alertname: QueuesSignaturesRejected
-        eval_time: 2m
-      - alertname: QueuesSignaturesRejected
-        eval_time: 4m
-        exp_alerts:
-          - exp_labels: { severity: warning, reason: invalid }
-            exp_annotations:
-              summary: Webhooks are rejected for their signature (invalid)
-              description: "If the provider sent them, check the secret file and the clock. Some providers do not retry."
-      - alertname: QueuesSignaturesRejected
-        eval_time: 15m
-
   - name: the backlog directory is unshared, full and short of inodes
     interval: 1m
     input_series:
@@ -793,31 +507,132 @@ tests:
               summary: "The backlog directory of a will run out of inodes within 6 hours"
               description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis."
 
-  - name: a gate stays paused and rejects requests, and another one has a short deploy
+  - name: an error alerts once for all nodes, unless it is brief
     interval: 1m
     input_series:
-      - series: queues_gate_paused{instance="a", organization="o", project="p", gate="app"}
-        values: 1x20
-      - series: queues_gate_requests_total{instance="a", organization="o", project="p", gate="app", outcome="timeout"}
-        values: 0+10x20
-      - series: queues_gate_paused{instance="a", organization="o", project="p", gate="model"}
-        values: 0x11 1x8
-      - series: queues_gate_requests_total{instance="a", organization="o", project="p", gate="model", outcome="passed"}
-        values: 0+10x20
-      - series: queues_gate_requests_total{instance="a", organization="o", project="p", gate="model", outcome="full"}
-        values: 0x13 5x6
+      - series: queues_problem{organization="o", project="p", instance="a", queue="q", code="jobs_failing", severity="error"}
+        values: 1x10 stale
+      - series: queues_problem{organization="o", project="p", instance="b", queue="q", code="jobs_failing", severity="error"}
+        values: 1x10 stale
+      - series: queues_problem{organization="o", project="p", gate="app", code="application_failing", severity="error"}
+        values: 1x10 stale
+      - series: queues_problem{organization="o", project="p", gate="deploy", code="application_failing", severity="error"}
+        values: _x4 1 1 stale
     alert_rule_test:
-      - alertname: QueuesGateRejects
-        eval_time: 15m
+      - alertname: QueuesFailing
+        eval_time: 6m
         exp_alerts:
-          - exp_labels: { severity: critical, organization: o, project: p, gate: app, outcome: timeout }
+          - exp_labels: {organization: o, project: p, queue: q, code: jobs_failing, severity: critical}
             exp_annotations:
-              summary: "o/p app: requests fail at the gate (timeout)"
-              description: "Run 'queuectl gates list', and check the application."
-      - alertname: QueuesGatePaused
-        eval_time: 15m
+              summary: "o/p q: jobs_failing"
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+          - exp_labels: {organization: o, project: p, gate: app, code: application_failing, severity: critical}
+            exp_annotations:
+              summary: "o/p app: application_failing"
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+      - alertname: QueuesFailing
+        eval_time: 13m
+
+  - name: a warning alerts later; info and an empty paused queue do not
+    interval: 1m
+    input_series:
+      - series: queues_problem{organization="o", project="p", queue="q", code="old_backlog", severity="warning"}
+        values: 1x20
+      - series: queues_problem{organization="o", project="p", gate="app", code="paused", severity="warning"}
+        values: 1x20
+      - series: queues_problem{organization="o", project="p", queue="q", code="retrying", severity="info"}
+        values: 1x20
+      - series: queues_problem{organization="o", project="p", queue="dead", code="dead_letters", severity="warning"}
+        values: 1x20
+      - series: queues_problem{organization="o", project="p", queue="empty", code="paused", severity="warning"}
+        values: 1x20
+      - series: queues_queue_messages{organization="o", project="p", queue="empty", state="visible"}
+        values: 0x20
+    alert_rule_test:
+      - alertname: QueuesNeedsAttention
+        eval_time: 9m
+      - alertname: QueuesNeedsAttention
+        eval_time: 11m
         exp_alerts:
-          - exp_labels: { severity: critical, organization: o, project: p, gate: app }
+          - exp_labels: {organization: o, project: p, queue: q, code: old_backlog, severity: warning}
             exp_annotations:
-              summary: "o/p app: the gate has been paused for 10 minutes"
-              description: "No request reaches the application. Run 'queuectl gates resume app'."
+              summary: "o/p q: old_backlog"
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+          - exp_labels: {organization: o, project: p, gate: app, code: paused, severity: warning}
+            exp_annotations:
+              summary: "o/p app: paused"
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+      - alertname: QueuesFailing
+        eval_time: 11m
+
+  - name: dead letters alert while new ones arrive
+    interval: 1m
+    input_series:
+      - series: queues_problem{organization="o", project="p", queue="dead", code="dead_letters", severity="warning"}
+        values: 1x30
+      - series: queues_queue_messages_sent_total{organization="o", project="p", queue="dead"}
+        values: 1x4 2x25
+      - series: queues_messages_dead_lettered_total{organization="o", project="p"}
+        values: 1x4 2x25
+      - series: queues_messages_dead_lettered_total{organization="o", project="topics"}
+        values: 1x4 2x25
+    alert_rule_test:
+      - alertname: QueuesDeadLetters
+        eval_time: 4m
+      - alertname: QueuesDeadLetters
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {organization: o, project: p, queue: dead, code: dead_letters, severity: warning}
+            exp_annotations:
+              summary: "o/p dead: new dead letters"
+              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them."
+          - exp_labels: {organization: o, project: topics, severity: warning}
+            exp_annotations:
+              summary: "o/topics: new dead letters"
+              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them."
+      - alertname: QueuesDeadLetters
+        eval_time: 20m
+
+  - name: an expiry alerts, except in an archive
+    interval: 1m
+    input_series:
+      - series: queues_problem{organization="o", project="p", queue="q", code="expired", severity="warning"}
+        values: 1x90
+      - series: queues_queue_messages_expired_total{organization="o", project="p", queue="q"}
+        values: 1x4 2x85
+      - series: queues_queue_messages_expired_total{organization="o", project="p", queue="copies"}
+        values: 0+1x90
+      - series: queues_messages_expired_total{organization="o", project="p"}
+        values: 0+1x90
+      - series: queues_messages_expired_total{organization="o", project="omitted"}
+        values: 1x4 2x85
+    alert_rule_test:
+      - alertname: QueuesMessagesExpired
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {organization: o, project: p, queue: q, code: expired, severity: warning}
+            exp_annotations:
+              summary: "o/p q: messages expired before they were acknowledged"
+          - exp_labels: {organization: o, project: omitted, severity: warning}
+            exp_annotations:
+              summary: "o/omitted: messages expired before they were acknowledged"
+      - alertname: QueuesMessagesExpired
+        eval_time: 80m
+
+  - name: a subscription that the metrics omit drops messages
+    interval: 1m
+    input_series:
+      - series: queues_problem{organization="o", project="p", queue="gcp.sub.s", code="messages_dropped", severity="error"}
+        values: 1x10
+      - series: queues_messages_dropped_total{organization="o", project="p"}
+        values: 0+1x10
+      - series: queues_messages_dropped_total{organization="o", project="omitted"}
+        values: 0+1x10
+    alert_rule_test:
+      - alertname: QueuesMessagesDropped
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {organization: o, project: omitted, severity: critical}
+            exp_annotations:
+              summary: "o/omitted: messages were dropped after too many deliveries"
+              description: "A subscription needs a dead-letter topic that has a subscription."

@@ -1,0 +1,271 @@
+#!/usr/bin/perl
+
+# The rules of redis/problems/, on both sides of their thresholds.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Functions;
+use NgxQueues::Topics;
+
+NgxQueues::Functions::start();
+
+my ($queue, $is_fifo, $groups);
+
+sub status { return named('queue_status', $_[0] // $queue)->{queues}[0] }
+sub codes { return join ' ', map { $_->{code} } @{ status(@_)->{problems} } }
+sub first_message { return status(@_)->{problems}[0]{message} }
+
+sub maintain {
+    1 while named('maintain', 'worker', 10, 1, 1)->{next} =~ /^(?:\d|10)\z/;
+    return;
+}
+
+sub minutes {
+    my ($count) = @_;
+
+    for (1 .. $count) {
+        maintain();
+        advance(60 - now_s() % 60);
+    }
+
+    return maintain();
+}
+
+sub add {
+    return map { $is_fifo ? put_fifo($queue, ++$groups, 'x') : put($queue, '', 'x') } 1 .. $_[0];
+}
+
+sub receive {
+    my ($from) = @_;
+    my $message = (($is_fifo ? \&take_fifo : \&take)->($from // $queue, 1, 7200))[1];
+
+    return $is_fifo ? $message->{id} : $message->[0];
+}
+
+sub fail_next {
+    my ($seconds, $from) = @_;
+    my $id = receive($from);
+
+    return f('report_failure', $from // $queue, 1, token(), $seconds, 'worker: no', $id);
+}
+
+sub succeed { return map { (add(1), ack($queue, 1, receive(), token())) } 1 .. $_[0] }
+
+sub fail_jobs {
+    my ($count, $seconds) = @_;
+
+    return map { (add(1), fail_next($seconds // 7200)) } 1 .. $count;
+}
+
+sub update { return named('queue_update', "q$queue", @_) }
+
+sub with_dead_letters {
+    my $dead = create('dead', kind => $is_fifo ? 'fifo' : 'standard');
+
+    update(dlq => "q$dead", mrc => 1);
+
+    return $dead;
+}
+
+# Runs in both kinds of queue, from 10 seconds into an hour.
+sub scenario {
+    my ($name, $code) = @_;
+
+    for my $kind (qw/standard fifo/) {
+        $r->call('FLUSHALL');
+        advance(3610 - now_s() % 3600);
+        ($queue, $is_fifo) = (create('jobs', kind => $kind), $kind eq 'fifo');
+        subtest "$kind: $name" => $code;
+    }
+
+    return;
+}
+
+scenario 'three failures and no success' => sub {
+    is(codes(), '', 'an empty queue');
+    fail_jobs(2);
+    is(codes(), 'retrying', 'two');
+    fail_jobs(1);
+    is(codes(), 'jobs_failing', 'three');
+    is_deeply($_->{problems}, status()->{problems}, 'GetQueue and the metrics agree')
+        for count_of($queue), named('metrics_queues', '', 1)->{queues}[0];
+    minutes(20);
+    is(codes(), 'jobs_failing', 'the totals count while the retries wait');
+    succeed(1);
+    is(codes(), 'retrying', 'until a job succeeds');
+};
+
+scenario 'five failures and a quarter' => sub {
+    succeed(1);
+    fail_jobs(4);
+    is(codes(), 'retrying', 'four of five');
+    fail_jobs(1);
+    succeed(14);
+    is(first_message(), '5 of the last 20 attempts failed.', 'a quarter');
+    succeed(1);
+    is(codes(), 'retrying', 'less');
+};
+
+scenario 'the latest attempts' => sub {
+    succeed(50);
+    minutes(8);
+
+    my $dead = with_dead_letters();
+
+    succeed(1);
+    fail_jobs(9, 0);
+    is(counts($queue), '0 0 0', 'the queue is empty');
+    is(first_message(), '9 of the last 10 attempts failed.', 'they show immediately');
+    like(status()->{problems}[0]{advice}, qr/dead letters/, 'which have the reasons');
+    fail_next(0, $dead) for 1 .. 5;
+    is(codes($dead), 'dead_letters', 'dead letters that fail again are only that');
+
+    # The history moves its points to another field in this time.
+    minutes(6);
+    is(codes(), 'jobs_failing', 'five minutes after their sample');
+    advance(1);
+    is(codes(), '', 'and no longer');
+
+    fail_jobs(10, 0);
+    minutes(1);
+    succeed(9);
+    is(first_message(), '10 of the last 19 attempts failed.', 'nine attempts are too few');
+    succeed(1);
+    is(codes(), '', 'ten are enough');
+};
+
+scenario 'without a history' => sub {
+    with_dead_letters();
+    fail_jobs(3, 0);
+    counts($queue);
+    is(status()->{problems}[0]{scope}, 'unsampled', 'an empty queue depends on queues_history');
+    advance(86400);
+    is(codes(), '', 'the totals of an unused project are old');
+    add(1);
+    is(codes() . status()->{problems}[0]{scope}, 'jobs_failing', 'with a backlog, they count');
+};
+
+scenario 'a growing backlog' => sub {
+    add(1);
+    minutes(1);
+    add(5);
+    advance(10);
+    is(codes(), '', 'the oldest has waited for 60 seconds');
+    advance(1);
+    is(codes(), 'backlog_growing', 'and for 61');
+    is(status()->{has_trend}, 0, 'a rate needs a minute');
+    minutes(1);
+    is(status()->{trend}, 50, 'five per minute');
+    ack($queue, 1, receive(), token());
+    is(codes(), '', 'it grew by four');
+    add(9);
+    minutes(1);
+    ack($queue, 1, receive(), token());
+    advance(6);
+    is(codes() . status()->{trend}, -100, 'it has started to shrink');
+};
+
+scenario 'an old backlog' => sub {
+    add(1);
+    advance(900);
+    is(codes(), '', '15 minutes');
+    advance(1);
+    is(codes(), 'old_backlog', 'more');
+    like(status()->{problems}[0]{advice}, qr/No job is running/, 'the workers have stopped');
+    fail_next(3600);
+    add(1);
+    advance(900);
+    is(codes(), 'retrying', 'the age of a waiting retry does not count');
+    advance(1);
+    is(codes(), 'old_backlog retrying', 'and hides no other message');
+    ack($queue, 1, receive(), token());
+    advance(3599);
+    is(codes(), '', 'a retry counts from its due time');
+    advance(1);
+    is(codes(), 'old_backlog', 'for 15 minutes');
+};
+
+scenario 'running jobs' => sub {
+    fail_jobs(2);
+    add(1);
+    receive();
+    advance(901);
+    add(1);
+    is(codes(), 'retrying', 'their age is no backlog');
+    is_deeply([ map { scalar(() = f('peek', "q$queue", $_, 10, '')->[6] =~ / /g) } qw/f r w/ ],
+              [ 3, 1, 2 ], 'peek divides those in flight');
+};
+
+scenario 'limits and a pause' => sub {
+    update(mx => 3, rl => '1,60,1');
+    add(2);
+    is(codes(), '', 'below maxBacklog');
+    add(1);
+    is(codes(), 'full', 'at it');
+    receive() for 1, 2;
+    advance(29);
+    is(codes(), 'full rate_limited', 'a receive has waited');
+    update(pa => 1);
+    is(codes(), 'full paused', 'paused');
+    update(pa => 0);
+    advance(1);
+    is(codes(), 'full', 'the wait was 30 seconds ago');
+};
+
+scenario 'the in-flight limit' => sub {
+    my $limit = $is_fifo ? 20_000 : 120_000;
+
+    add(2);
+    ($is_fifo ? \&take_fifo : \&take)->($queue, 2, 600);
+
+    # the count of the messages in batches
+    $r->call('HSET', "$root:h:$queue", nb => $limit - 1);
+    is(codes(), '', 'below');
+    $r->call('HSET', "$root:h:$queue", nb => $limit);
+    is(codes(), 'in_flight_limit', 'at it');
+};
+
+scenario 'an expiry' => sub {
+    update(ret => 60);
+    add(1);
+    advance(61);
+    counts($queue);
+    advance(7 * 86400 - 1);
+    is(codes(), 'expired', 'within a week');
+    advance(1);
+    is(codes(), '', 'after it');
+};
+
+subtest 'dropped Pub/Sub messages' => sub {
+    topic($_) for qw/events dead/;
+
+    subscribe('s', 'events', dlq => 'dead', mrc => 1);
+
+    my $state = sub {
+        my $row = named('sub_count', 's');
+
+        return join ' ', @$row{qw/dropped dead_lettered/}, map { $_->{code} } @{ $row->{problems} };
+    };
+    my $time_out = sub { publish('events', 'x'); pull('s', 1); advance(31); maintain() };
+
+    $time_out->();
+    advance(599);
+    is($state->(), '1 0 messages_dropped', 'the dead-letter topic has no subscription');
+    advance(1);
+    subscribe('letters', 'dead');
+    $time_out->();
+    is($state->(), '1 1', 'ten minutes later, with one');
+};
+
+scenario 'the work budget' => sub {
+    with_dead_letters();
+    for (1 .. 182) { fail_jobs(1, 0); minutes(1) }
+
+    is(scalar @{ named('queue_status', ($queue) x 100)->{queues} }, 100,
+       'one call has 100 rows with three hours of history');
+};
+
+done_testing;
