@@ -244,6 +244,7 @@ ngx_queues_redis_calls_reply(ngx_queues_redis_link_t *l,
         if (cmd->timed && ngx_queues_redis_error_no_function(&reply->str)) {
 
             if (ngx_queues_redis_library_missing(calls, cmd) == NGX_OK) {
+                ngx_queues_redis_calls_send(calls, cmd);
                 return;
             }
 

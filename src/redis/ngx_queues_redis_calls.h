@@ -89,7 +89,7 @@ void ngx_queues_redis_deadline_add(ngx_queues_redis_command_t *cmd,
     ngx_msec_t started);
 void ngx_queues_redis_deadline_remove(ngx_queues_redis_command_t *cmd);
 
-/* _library.c: NGX_OK when the command is sent again, after the library */
+/* _library.c: NGX_OK if an upload is queued; the caller then resends cmd */
 ngx_int_t ngx_queues_redis_library_missing(ngx_queues_redis_calls_t *calls,
     ngx_queues_redis_command_t *cmd);
 /* Whether uploads have failed, and the next one is not due. */

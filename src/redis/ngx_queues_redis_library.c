@@ -104,8 +104,6 @@ ngx_queues_redis_library_missing(ngx_queues_redis_calls_t *calls,
     cmd->resent = 1;
     cmd->pos = ngx_queues_redis_command_start(cmd);
 
-    ngx_queues_redis_calls_send(calls, cmd);
-
     return NGX_OK;
 }
 

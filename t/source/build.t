@@ -7,6 +7,7 @@ use strict;
 use warnings;
 
 use File::Basename;
+use List::Util 'max';
 use Test::More;
 
 use NgxQueues::Process qw/slurp spurt temp_dir/;
@@ -106,6 +107,7 @@ sub api_folder { $_[0] =~ m{^src/api/([^/]+)/} ? $1 : '' }
 sub redis_rank { $redis_rank{ basename(dirname($_[0])) } // 0 }
 
 sub code { $_[0] =~ s{/\*.*?\*/|"(?:\\.|[^"\\\n])*"}{}gsr }
+sub exported_functions { $_[0] =~ /^(?!static)\w.*\n(\w+)\([^;{]*\{/mg }
 
 for my $file (grep { api_folder($_) || redis_rank($_) } @sources) {
     $code{$file} = code(slurp($file));
@@ -113,7 +115,7 @@ for my $file (grep { api_folder($_) || redis_rank($_) } @sources) {
     # exported functions and constants
 
     $defined_in{$_} = $file
-        for $code{$file} =~ /^(?!static)\w.*\n(\w+)\([^;{]*\{/mg,
+        for exported_functions($code{$file}),
             $code{$file} =~ /^const [\w\s*]*?(\w+)(?:\[\w*\])? =/mg;
 }
 
@@ -176,6 +178,43 @@ is(join("\n", @from_client), '',
    'checks use durability, and both use the Redis client, never the reverse');
 is($cycle, undef, 'the files of api/core have no call cycle');
 
+# The most files under a folder that all reach each other through calls.
+
+sub largest_cycle {
+    my ($folder) = @_;
+
+    my %source = map { $_ => code(slurp($_)) } glob "$folder/*.c $folder/*/*.c";
+    my @files = keys %source;
+    my (%home, %reaches, %size);
+
+    for my $file (@files) {
+        $home{$_} = $file for exported_functions($source{$file});
+    }
+
+    for my $file (@files) {
+        $reaches{$file} = { map { $_ => 1 } $file,
+                            map { $home{$_} // () } $source{$file} =~ /\w+/g };
+    }
+
+    for my $via (@files) {
+        for my $from (grep { $_->{$via} } values %reaches) {
+            $from->{$_} = 1 for keys %{ $reaches{$via} };
+        }
+    }
+
+    for my $file (@files) {
+        $size{$file} = grep { $reaches{$_}{$file} } keys %{ $reaches{$file} };
+    }
+
+    return max(values %size) // die "$folder has no files\n";
+}
+
+my %cycle_limit = ('src/redis' => 13, 'src/cli/queues' => 12, 'src/store' => 11,
+                   'src/api/enqueue' => 6);
+
+cmp_ok(largest_cycle($_), '<=', $cycle_limit{$_}, "the largest call cycle in $_")
+    for sort keys %cycle_limit;
+
 # store/core reaches the other folders of the store only through its hooks.
 
 my %text = map { $_ => slurp($_) } @sources;
@@ -183,7 +222,7 @@ my %text = map { $_ => slurp($_) } @sources;
 sub above_store_core { $_[0] =~ m{^src/store/(?!core/)} }
 
 my %store_names = map { $_ => 1 }
-    map { /^(?!static)\w.*\n(\w+)\([^;{]*\{/mg,
+    map { exported_functions($_),
           /^(?!static|extern|typedef)\w[\w *]*?(\w+)(?:\[\w*\])?(?: =|;)/mg }
     map { code($text{$_}) } grep { above_store_core($_) } @sources;
 

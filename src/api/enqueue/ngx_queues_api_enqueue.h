@@ -97,10 +97,6 @@ const char *ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueue_t *conf,
     ngx_queues_store_send_t *message, ngx_uint_t detached,
     ngx_queues_store_code_e code);
 
-/* Decides the queue's kind.  Returns the broken rule, or NULL. */
-const char *ngx_queues_api_enqueue_group_link(ngx_queues_conf_main_t *qmcf,
-    ngx_queues_api_enqueue_t *enqueue);
-
 /* Builds the request's message.  Anything but NGX_OK follows a response. */
 ngx_int_t ngx_queues_api_enqueue_prepare(ngx_queues_api_t *api);
 

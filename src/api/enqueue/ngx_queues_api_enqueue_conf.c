@@ -387,6 +387,48 @@ ngx_queues_api_enqueue_too_late(ngx_queues_api_enqueue_t *enqueue)
 }
 
 
+/* Decides the queue's kind.  Returns the broken rule, or NULL. */
+
+static const char *
+ngx_queues_api_enqueue_group_link(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_api_enqueue_t *enqueue)
+{
+    ngx_queues_api_declared_t *declared = enqueue->declared;
+
+    if (enqueue->group == NULL) {
+        return (declared && declared->fifo) ? "a FIFO queue needs \"group_id=\""
+                                            : NULL;
+    }
+
+    if (declared && !declared->fifo && declared->settings.fair_groups != 1) {
+        return NGX_QUEUES_API_GROUP_RULE;
+    }
+
+    /* an archive is of its queue's kind */
+
+    if (declared == NULL && enqueue->copy.len) {
+        declared = ngx_queues_api_declared_find(qmcf, &enqueue->address.root,
+                                                &enqueue->copy);
+    }
+
+    if (declared) {
+        enqueue->fifo = declared->fifo;
+
+    } else if (ngx_strstr(enqueue->address.path.data, ".fifo")) {
+        enqueue->fifo = 1;
+
+    } else if (enqueue->delay == NULL) {
+        enqueue->fifo = 1;
+        enqueue->learns_kind = 1;
+    }
+
+    return (enqueue->fifo && enqueue->delay)
+           ? "a FIFO queue has no delays per message; move \"delay=\" to "
+             "\"queues_queue\""
+           : NULL;
+}
+
+
 ngx_int_t
 ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
