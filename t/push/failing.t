@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 
+use Digest::SHA 'sha1_hex';
 use Test::More;
 
 use NgxQueues::Process 'free_port';
@@ -19,11 +20,16 @@ my %policy = (delaysSeconds => [86400], pauseAfterSeconds => 60);
 
 sub subscribe { return $p->subscribe(format => 'raw', retryPolicy => \%policy, @_) }
 
+sub key_of {
+    my ($hook) = @_;
+
+    return $hook->queue->root . ':s:' . substr($hook->is('subscription'), 4);
+}
+
 sub stored {
     my ($hook, $field) = @_;
 
-    return $hook->queue->redis->call('HGET',
-        $hook->queue->root . ':s:' . substr($hook->is('subscription'), 4), $field);
+    return $hook->queue->redis->call('HGET', key_of($hook), $field);
 }
 
 # Sends an event, and returns the status after its delivery has settled.
@@ -78,9 +84,16 @@ $unlimited->delete;
 $since = $flaky->status->{failingSince};
 $p->advance(48 * 3600 + 10);
 
-my $status = wait_for { my $is = $flaky->status; $is->{failingSince} ne $since && $is } 30;
+cmp_ok(deliver($flaky)->{failingSince}, 'gt', $since, 'a failure after 48 hours starts a new series');
+is($flaky->get->{state}, 'active', '... and does not pause');
 
-is($status->{pausedBy}, undef, 'a failure after 48 hours starts a new series');
+# Version 0.5.0 marks a series with a hash of the number of successes and the URL.
+
+my $upgraded = subscribe();
+my $mark = substr sha1_hex('0 ' . $upgraded->url), 0, 12;
+
+$upgraded->queue->redis->call('HSET', key_of($upgraded), fs => "1700000000 1700000030 $mark");
+is($upgraded->status->{failingSince}, '2023-11-14T22:13:20Z', 'a series that 0.5.0 stored applies');
 
 my $gone = subscribe(retryPolicy => { %policy, pauseOn => [410] });
 
