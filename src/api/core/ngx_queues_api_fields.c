@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_fields.h"
+#include "../../base/json/ngx_queues_base_proto.h"
 
 
 ngx_int_t
@@ -246,20 +247,25 @@ ngx_queues_api_reject(ngx_queues_api_input_t *in, const char *rule, ...)
 
 
 ngx_int_t
-ngx_queues_api_read_integer(ngx_queues_api_input_t *in, void *member)
+ngx_queues_api_read_in_range(ngx_queues_api_input_t *in,
+    const ngx_queues_api_field_t *field, int64_t *n)
 {
-    int64_t  n;
-
-    if (ngx_queues_base_json_integer(&in->value, &n) != NGX_OK
-        || n < in->field->min || n > in->field->max)
+    if (in->value.type != NGX_QUEUES_BASE_JSON_NUMBER
+        || ngx_queues_base_proto_integer(&in->value, field->min, field->max, n)
+           != NGX_OK)
     {
         return ngx_queues_api_reject(in, "must be an integer from %L to %L",
-                                     in->field->min, in->field->max);
+                                     field->min, field->max);
     }
 
-    *(int64_t *) member = n;
-
     return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_api_read_integer(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_read_in_range(in, in->field, member);
 }
 
 

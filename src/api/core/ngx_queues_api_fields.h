@@ -126,6 +126,10 @@ ngx_int_t ngx_queues_api_path(const ngx_queues_api_input_t *in,
 ngx_int_t ngx_queues_api_reject(ngx_queues_api_input_t *in, const char *rule,
     ...);
 
+/* Reads a whole number in the field's range, also if it is written as 5.0. */
+ngx_int_t ngx_queues_api_read_in_range(ngx_queues_api_input_t *in,
+    const ngx_queues_api_field_t *field, int64_t *n);
+
 
 /* Field types. */
 
