@@ -278,6 +278,12 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "run \"ACL SETUSER USER +spublish +ssubscribe +sunsubscribe &ngxq:*\" "
         "on every Redis server" },
 
+    [NGX_QUEUES_CHECK_REMOVED_PARAMETER] = {
+        ngx_string("removed_parameter"), NGX_QUEUES_LEVEL_WARN,
+        "removing a parameter does not reset its setting",
+        "give all nodes the same directive and end each setting as described, "
+        "or restore the parameter to keep it" },
+
     [NGX_QUEUES_CHECK_SHARED_CACHE] = {
         ngx_string("shared_cache"), NGX_QUEUES_LEVEL_NOTE,
         "messages are not evicted, and growing queues displace cached keys",

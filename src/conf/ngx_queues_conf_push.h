@@ -32,6 +32,7 @@ typedef struct {
     ngx_str_t                     uri;
     ngx_http_conf_ctx_t          *ctx;
     ngx_flag_t                    unwrap;
+    time_t                        warned_at;  /* of an unverifiable response */
 } ngx_queues_conf_target_t;
 
 

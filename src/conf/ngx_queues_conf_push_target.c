@@ -53,6 +53,7 @@ ngx_queues_conf_set_push_target(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     target->name = value[1];
     target->unwrap = unwrap;
+    target->warned_at = 0;
     target->ctx = cf->ctx;
     target->uri = clcf->name;
 

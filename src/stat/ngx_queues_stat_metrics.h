@@ -249,6 +249,9 @@ typedef struct {
     time_t                        lost_at;          /* the last data loss */
     ngx_atomic_t                  diagnoses;        /* diagnostics requests */
 
+    u_char                        removed_parameters[896];  /* the evidence */
+    ngx_uint_t                    removed_generation;   /* of its nginx.conf */
+
     off_t                         backlog_free;     /* bytes */
     off_t                         backlog_inodes;   /* free; -1: no limit */
     ngx_uint_t                    backlog_measured; /* backlog_free is known */

@@ -97,7 +97,9 @@ queues_queue o/p/q max_receives=3;                       together
 queues_queue o/p/q on_expiry=delete;                     needs "dead_letter="
 queues_queue o/p/q on_expiry=keep;                       dead_letter or delete
 queues_queue o/p/q max_receives=3 dead_letter=q;         name of another
-queues_queue o/x/q max_receives=3 dead_letter=dead;      same project and kind
+queues_queue o/x/q max_receives=3 dead_letter=o/p/dead;  same project and kind
+queues_queue o/p/q max_receives=3 dead_letter=new.fifo;  same project and kind
+queues_queue o/p/a max_receives=3 dead_letter=new; queues_queue o/p/b fifo max_receives=3 dead_letter=new; same project and kind
 queues_queue o/p/q max_receives=3 dead_letter=dead.fifo; same project and kind
 queues_queue o/p/other push=app;                         matches this queue
 queues_queue o/p/q max_concurrency=2;                    need "push="

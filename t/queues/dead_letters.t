@@ -299,7 +299,7 @@ for my $case (
     ['{"deadLetterQueueId":"dead","maxReceiveCount":null}', $count_field],
     ['{"deadLetterQueueId":null,"maxReceiveCount":1}', $id_field],
     (map { ["{\"deadLetterQueueId\":\"dead\",\"maxReceiveCount\":$_}",
-            $count_field] } 0, -1, 1001, '1.0', '"1"', 'true'),
+            $count_field] } 0, -1, 1001, '1.5', '"1"', 'true'),
     (map { ["{\"deadLetterQueueId\":$_,\"maxReceiveCount\":1}", $id_field] }
         1, '""', '"a b"', '"none"', "\"$no_uuid\"", "\"$no_id\"", '"fdead"',
         '"' . $fdead->is('queueId') . '"', '"' . 'n' x 81 . '"', '"a\\u0000"'),

@@ -98,7 +98,7 @@ our @fields = (
 
 # small integers: those out of range, or not integers; and those that are fine
 
-sub bad { ('"5"', '5.0', '5e0', '20.9', '-1', $_[0] + 1, 4294967297,
+sub bad { ('"5"', '5.5', '5e-1', '20.9', '-1', $_[0] + 1, 4294967297,
            18446744073709551617, '1e30', 'true', '[]', '{}', '""') }
 
 our @ranges = (

@@ -58,8 +58,8 @@ static const ngx_queues_api_declared_error_t  ngx_queues_api_conflicts[] = {
       "the project has reached its limit; delete unused queues or raise "
       "\"queues_project_limit\"", 0 },
     { NGX_QUEUES_STORE_NO_DEAD_LETTER,
-      "its dead-letter queue does not exist; fix the error of that queue's "
-      "\"queues_queue\"", 1 },
+      "its dead-letter queue does not exist; fix the error that is logged for "
+      "that queue", 1 },
     { NGX_QUEUES_STORE_NO_QUEUE,
       "the queue keeps disappearing; stop the client that deletes it", 1 },
     { NGX_QUEUES_STORE_NO_SUBSCRIPTION,
@@ -170,7 +170,9 @@ ngx_queues_api_declared_queue(void *data, ngx_queues_store_result_t *result)
 
     queue = result->reply;
 
-    if ((queue->kind.data[0] == 'f') != declared->fifo) {
+    /* for an implied queue, its sources report this conflict */
+
+    if ((queue->kind.data[0] == 'f') != declared->fifo && !declared->is_implied) {
         ngx_queues_api_declared_fail(declared,
                               "the existing queue is of another kind; add or "
                               "remove \"fifo\", or choose another name");
@@ -236,6 +238,10 @@ ngx_queues_api_declared_create(ngx_queues_api_declared_t *declared)
         ngx_str_set(&queue.kind, "fifo");
     }
 
+    if (declared->is_implied) {
+        queue.settings.retention = declared->initial_retention;
+    }
+
     ngx_queues_store_settings_complete(&queue.settings, 0);
 
     queue.settings.max_receives = 0;
@@ -282,6 +288,7 @@ ngx_queues_api_declared_updated(void *data, ngx_queues_store_result_t *result)
                       ngx_queues_store_warning_subject(queue), &queue->warning);
     }
 
+    declared->is_recorded &= declared->queue_applied;
     declared->queue_applied = (result->code == NGX_QUEUES_STORE_OK);
 
     if (!declared->queue_applied || declared->push.len == 0) {
@@ -429,8 +436,11 @@ ngx_queues_api_declared_done(void *data, ngx_queues_store_result_t *result)
     }
 
     if (result->code == NGX_QUEUES_STORE_OK) {
+        declared->is_recorded &= declared->push_applied;
         declared->push_applied = 1;
         declared->problem = NULL;
+
+        ngx_queues_api_declared_check_removed(declared);
         return;
     }
 
@@ -473,7 +483,9 @@ ngx_queues_api_declared_fail(ngx_queues_api_declared_t *declared,
 {
     if (declared->problem != problem) {
         ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                      "cannot apply \"queues_queue %V\": %s%s",
+                      declared->is_implied
+                      ? "cannot apply \"dead_letter=\" to create %V: %s%s"
+                      : "cannot apply \"queues_queue %V\": %s%s",
                       &declared->address.path, problem,
                       declared->push.len
                       ? " (its messages may not reach the \"push=\" target)"

@@ -48,11 +48,18 @@ struct ngx_queues_api_declared_s {
     ngx_flag_t                     unwrap;      /* of that target */
     ngx_flag_t                     gets_copies; /* a "copy=" names it */
 
+    /* only a "dead_letter=" names it, so an existing queue is left as it is */
+    ngx_flag_t                     is_implied;
+    int64_t                        initial_retention;
+
     /* a worker's progress with the stored queue of this UUID */
     u_char                         uuid[NGX_QUEUES_BASE_UUID_LEN];
     const char                    *problem;     /* the last one logged */
     ngx_queues_store_code_e        last_code;   /* of the last attempt */
     ngx_msec_t                     last_since;  /* when it first had that code */
+    uint64_t                       removed;     /* a bit for each parameter
+                                                   that still applies */
+    unsigned                       is_recorded:1;
     unsigned                       busy:1;
     unsigned                       queue_applied:1;
     unsigned                       push_applied:1;
@@ -89,6 +96,8 @@ void ngx_queues_api_declared_check_retry(ngx_conf_t *cf,
 char *ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf);
 ngx_int_t ngx_queues_api_declared_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
+
+/* NULL unless the queue has its own directive. */
 ngx_queues_api_declared_t *ngx_queues_api_declared_find(
     ngx_queues_conf_main_t *qmcf, ngx_str_t *root, ngx_str_t *name);
 
@@ -100,6 +109,9 @@ void ngx_queues_api_declared_start(ngx_cycle_t *cycle,
 
 /* Starts to create or update the queue, unless that is in progress. */
 void ngx_queues_api_declared_sync(ngx_queues_api_declared_t *declared);
+
+/* Records an applied declaration, and reports its removed parameters. */
+void ngx_queues_api_declared_check_removed(ngx_queues_api_declared_t *declared);
 
 
 #pragma GCC visibility pop

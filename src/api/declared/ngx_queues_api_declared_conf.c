@@ -5,6 +5,9 @@
 #include "../../base/message/ngx_queues_base_queue_name.h"
 
 
+/* seconds; the least retention of a queue that "dead_letter=" creates */
+#define NGX_QUEUES_API_DEAD_LETTER_RETENTION  1209600
+
 #define ngx_queues_api_queue_param(text, reader, member, ...)                 \
     { text, reader, ngx_queues_param_field(ngx_queues_api_declared_t, member),\
       __VA_ARGS__ }
@@ -249,8 +252,8 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 }
 
 
-ngx_queues_api_declared_t *
-ngx_queues_api_declared_find(ngx_queues_conf_main_t *qmcf, ngx_str_t *root,
+static ngx_queues_api_declared_t *
+ngx_queues_api_declared_find_any(ngx_queues_conf_main_t *qmcf, ngx_str_t *root,
     ngx_str_t *name)
 {
     ngx_queues_api_declared_t  *declared;
@@ -264,6 +267,78 @@ ngx_queues_api_declared_find(ngx_queues_conf_main_t *qmcf, ngx_str_t *root,
     }
 
     return declared;
+}
+
+
+ngx_queues_api_declared_t *
+ngx_queues_api_declared_find(ngx_queues_conf_main_t *qmcf, ngx_str_t *root,
+    ngx_str_t *name)
+{
+    ngx_queues_api_declared_t  *declared;
+
+    declared = ngx_queues_api_declared_find_any(qmcf, root, name);
+
+    return (declared && !declared->is_implied) ? declared : NULL;
+}
+
+
+/* Finds or adds the queue that "dead_letter=" names, if that name is valid. */
+
+static ngx_int_t
+ngx_queues_api_declared_add_dead_letter(ngx_conf_t *cf,
+    ngx_queues_api_declared_t *source)
+{
+    ngx_str_t                  *name;
+    ngx_uint_t                  has_fifo_suffix;
+    ngx_queues_api_address_t   *address;
+    ngx_queues_api_declared_t  *queue;
+
+    name = &source->dead_letter_name;
+
+    if (name->len == 0
+        || ngx_queues_base_queue_name_check(name, &has_fifo_suffix) != NGX_OK)
+    {
+        return NGX_OK;
+    }
+
+    queue = ngx_queues_api_declared_find_any(source->qmcf,
+                                             &source->address.root, name);
+    if (queue == NULL) {
+        queue = ngx_palloc(cf->pool, sizeof(ngx_queues_api_declared_t));
+        if (queue == NULL) {
+            return NGX_ERROR;
+        }
+
+        *queue = (ngx_queues_api_declared_t) {
+            .next = source->qmcf->declared,
+            .qmcf = source->qmcf,
+            .address = source->address,
+            .fifo = source->fifo || has_fifo_suffix,
+            .is_implied = 1,
+            .initial_retention = NGX_QUEUES_API_DEAD_LETTER_RETENTION
+        };
+
+        ngx_queues_store_settings_init(&queue->settings);
+
+        address = &queue->address;
+        address->names[2] = *name;
+
+        if (ngx_queues_format(cf->pool, &address->ref, "n%V", name) != NGX_OK
+            || ngx_queues_format(cf->pool, &address->path, "%V/%V/%V",
+                                 &address->names[0], &address->names[1], name)
+               != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        source->qmcf->declared = queue;
+    }
+
+    queue->initial_retention = ngx_max(queue->initial_retention,
+                                       source->settings.retention);
+    source->dead_letter = queue;
+
+    return NGX_OK;
 }
 
 
@@ -329,17 +404,14 @@ ngx_queues_api_declared_link(ngx_queues_api_declared_t *declared)
     }
 
     if (declared->dead_letter_name.len) {
-        other = ngx_queues_api_declared_find(declared->qmcf,
-                                             &declared->address.root,
-                                             &declared->dead_letter_name);
+        other = declared->dead_letter;
 
         if (other == NULL || other == declared || other->fifo != declared->fifo)
         {
-            return "\"dead_letter=\" must be the bare name of another "
-                   "\"queues_queue\" of the same project and kind";
+            return "\"dead_letter=\" must be the bare name of another queue "
+                   "of the same project and kind";
         }
 
-        declared->dead_letter = other;
         declared->settings.dead_letter = other->address.ref;
     }
 
@@ -403,9 +475,10 @@ ngx_queues_api_declared_check_limit(ngx_conf_t *cf,
 
     if (others == limit->queues) {
         ngx_log_error(NGX_LOG_WARN, cf->log, 0,
-                      "the project of \"queues_queue %V\" declares more queues "
+                      "the project of \"%s%V\" declares more queues "
                       "than \"queues_project_limit %V queues=%i\" allows; "
                       "raise the limit",
+                      declared->is_implied ? "" : "queues_queue ",
                       &declared->address.path, &limit->pattern.text,
                       limit->queues);
     }
@@ -422,6 +495,10 @@ ngx_queues_api_declared_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     ngx_queues_api_is_archive = ngx_queues_api_declared_is_archive;
 
     for (declared = qmcf->declared; declared; declared = declared->next) {
+        if (ngx_queues_api_declared_add_dead_letter(cf, declared) != NGX_OK) {
+            return NGX_ERROR;
+        }
+
         rule = ngx_queues_api_declared_groups(declared);
         rule = rule ? rule : ngx_queues_api_declared_link(declared);
 
@@ -430,7 +507,11 @@ ngx_queues_api_declared_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                           "invalid \"queues_queue %V\": %s",
                           &declared->address.path, rule);
         }
+    }
 
+    /* the list now starts with the implied queues */
+
+    for (declared = qmcf->declared; declared; declared = declared->next) {
         ngx_queues_api_declared_check_limit(cf, declared);
 
         if (declared->push.len && !qmcf->push.on) {

@@ -28,12 +28,8 @@ ngx_queues_api_read_numbers(ngx_queues_api_input_t *in, uint32_t *numbers,
 
     while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
 
-        if (ngx_queues_base_json_integer(&item.value, &n) != NGX_OK
-            || n < in->field->min || n > in->field->max)
-        {
-            return ngx_queues_api_reject(&item,
-                                         "must be an integer from %L to %L",
-                                         in->field->min, in->field->max);
+        if (ngx_queues_api_read_in_range(&item, in->field, &n) != NGX_OK) {
+            return NGX_ERROR;
         }
 
         numbers[item.index] = (uint32_t) n;

@@ -258,6 +258,11 @@ ngx_queues_redis_finding_of_setup(ngx_queues_conf_main_t *qmcf,
     case NGX_QUEUES_CHECK_DECLARATION_FAILING:
         return ngx_queues_redis_finding_of_declarations(qmcf, buf);
 
+    case NGX_QUEUES_CHECK_REMOVED_PARAMETER:
+        return (ngx_queues_stat_node->removed_generation == qmcf->generation
+                && *ngx_queues_stat_node->removed_parameters)
+               ? ngx_queues_stat_node->removed_parameters : NULL;
+
     case NGX_QUEUES_CHECK_NO_REPLICA_WAIT:
         failed = ngx_queues_conf_lacks_replica_wait(&qmcf->redis);
         break;
@@ -397,6 +402,7 @@ ngx_queues_redis_risk(ngx_queues_conf_main_t *qmcf, ngx_queues_check_e check)
     if (check == NGX_QUEUES_CHECK_NO_REPLICA_WAIT
         || check == NGX_QUEUES_CHECK_TLS_UNVERIFIED
         || check == NGX_QUEUES_CHECK_PROJECT_FULL
+        || check == NGX_QUEUES_CHECK_REMOVED_PARAMETER
         || check == NGX_QUEUES_CHECK_DATA_LOSS
         || check == NGX_QUEUES_CHECK_DECLARATION_FAILING
         || (ngx_queues_check_bit(check) & NGX_QUEUES_CHECKS_OF_BACKLOG))

@@ -20,6 +20,7 @@
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_UNAVAILABLE)                    \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_DATA_LOSS)                      \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_DECLARATION_FAILING)            \
+     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_REMOVED_PARAMETER)              \
      & ~NGX_QUEUES_CHECKS_OF_BACKLOG                                          \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_REPLICA_WAIT)                \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_SENDS_PAUSED)                   \

@@ -166,6 +166,12 @@ ngx_uint_t ngx_queues_store_is_outage(ngx_queues_store_result_t *result);
 void ngx_queues_store_background_done(void *action,
     ngx_queues_store_result_t *result);
 
+/*
+ * Sets name to what is between a root's braces, "org/project".  NGX_DECLINED if
+ * the text is no root: other programs may write to the lists of projects.
+ */
+ngx_int_t ngx_queues_store_root_name(ngx_str_t *root, ngx_str_t *name);
+
 /* Random bytes for tokens and ids.  NGX_ERROR if there are none. */
 ngx_int_t ngx_queues_store_random(u_char *p, size_t len);
 

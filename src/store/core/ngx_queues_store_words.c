@@ -2,6 +2,26 @@
 #include "ngx_queues_store_call.h"
 
 
+ngx_int_t
+ngx_queues_store_root_name(ngx_str_t *root, ngx_str_t *name)
+{
+    size_t  prefix;
+
+    prefix = sizeof(NGX_QUEUES_STORE_ROOT_PREFIX) - 1;
+
+    if (root->len <= prefix + 1) {
+        ngx_str_null(name);
+        return NGX_DECLINED;
+    }
+
+    name->data = root->data + prefix;
+    name->len = root->len - prefix - 1;
+
+    return (ngx_memcmp(root->data, NGX_QUEUES_STORE_ROOT_PREFIX, prefix) == 0
+            && name->data[name->len] == '}') ? NGX_OK : NGX_DECLINED;
+}
+
+
 u_char *
 ngx_queues_store_spot_print(u_char *p, const ngx_queues_base_spot_t *spot)
 {

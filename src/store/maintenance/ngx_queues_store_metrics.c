@@ -4,26 +4,6 @@
 #include "../core/ngx_queues_store_call.h"
 
 
-ngx_int_t
-ngx_queues_store_root_name(ngx_str_t *root, ngx_str_t *name)
-{
-    size_t  prefix;
-
-    prefix = sizeof(NGX_QUEUES_STORE_ROOT_PREFIX) - 1;
-
-    if (root->len <= prefix + 1) {
-        ngx_str_null(name);
-        return NGX_DECLINED;
-    }
-
-    name->data = root->data + prefix;
-    name->len = root->len - prefix - 1;
-
-    return (ngx_memcmp(root->data, NGX_QUEUES_STORE_ROOT_PREFIX, prefix) == 0
-            && name->data[name->len] == '}') ? NGX_OK : NGX_DECLINED;
-}
-
-
 static const ngx_queues_column_t  ngx_queues_store_page_args[] = {
     ngx_queues_column(ngx_queues_store_page_args_t, cursor, TEXT),
     ngx_queues_column(ngx_queues_store_page_args_t, limit, UINT),

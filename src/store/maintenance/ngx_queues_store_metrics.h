@@ -77,12 +77,6 @@ ngx_queues_store_declare(ngx_queues_store_known_list,
 ngx_queues_store_declare(ngx_queues_store_metrics_queues,
     ngx_queues_store_page_args_t);
 
-/*
- * Sets name to what is between a root's braces, "org/project".  NGX_DECLINED if
- * the text is no root: other programs may write to the lists of projects.
- */
-ngx_int_t ngx_queues_store_root_name(ngx_str_t *root, ngx_str_t *name);
-
 
 #pragma GCC visibility pop
 

@@ -49,6 +49,7 @@ subtest 'library' => sub {
         folders_remove => 'allow-oom', nodes_compare => 'allow-oom',
         folders_unknown => 'no-writes', folders_held => 'no-writes',
         project_note => 'allow-oom', project_due => 'no-writes',
+        queue_declared => 'allow-oom',
         known_note => 'allow-oom', known_list => 'no-writes',
         known_forget => 'allow-oom', metrics_queues => 'allow-oom',
         metrics_forget => 'allow-oom', queue_status => 'allow-oom',

@@ -200,7 +200,7 @@ sub jobs {
     return;
 }
 
-# Returns the README's blocks in three lists. The second and third each need a restart.
+# Returns the README's blocks in three lists. The second and third each need a reload.
 
 sub readme_parts {
     my @parts = [];
