@@ -112,6 +112,13 @@ my $killed = subscribe($p, 'framed');
 $killed->send('killed');
 is(outcome($killed), 'connection', 'so does a crash during the response');
 
+my $framed = subscribe($p, 'framed');
+
+$framed->send('job');
+is(outcome($framed), 'ok', 'a complete response with fastcgi_keep_conn');
+unlike($p->server->error_log, qr/cannot verify .* "framed"/, 'causes no warning');
+like($p->server->error_log, qr/cannot verify .* "php".*"fastcgi_keep_conn on"/, 'one without it does');
+
 # With a cookie, the request bypasses the queue.
 
 my $sender = $p->server->client(tls => 1, key => undef);

@@ -16,6 +16,9 @@
 #define NGX_QUEUES_LIMIT_REQ_REJECTED   3
 #define NGX_QUEUES_LIMIT_CONN_REJECTED  2
 
+/* seconds between a worker's warnings about one target */
+#define NGX_QUEUES_PUSH_FRAMING_LOG     3600
+
 
 static ngx_int_t ngx_queues_push_filter_init(ngx_conf_t *cf);
 static ngx_int_t ngx_queues_push_location_find_config(ngx_http_request_t *r,
@@ -335,6 +338,41 @@ ngx_queues_push_location_unreached(ngx_queues_push_attempt_t *a)
 }
 
 
+/* Warns if a truncated response would have acknowledged the messages too. */
+
+static void
+ngx_queues_push_location_check_framing(ngx_queues_push_attempt_t *a)
+{
+    ngx_http_upstream_t *u = a->subrequest->upstream;
+    ngx_queues_conf_target_t *target = a->request.target;
+
+    /* with a length of -1, nginx takes a closed connection for the end */
+
+    if (u == NULL || !u->header_sent
+        || (u->buffering ? u->pipe->length : u->length) != -1
+        || a->request.status_decides
+        || a->response.status.code >= NGX_HTTP_SPECIAL_RESPONSE
+        || ngx_abs(ngx_time() - target->warned_at) < NGX_QUEUES_PUSH_FRAMING_LOG)
+    {
+        return;
+    }
+
+    target->warned_at = ngx_time();
+
+    ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                  "cannot verify the end of a response from push target "
+                  "\"%V\", so a crash after a 2xx status would acknowledge "
+                  "the messages: %s", &target->name,
+                  ngx_queues_text_starts(&u->schema, "fastcgi")
+                  ? "set \"fastcgi_keep_conn on\", and leave "
+                    "\"fastcgi_buffering\" on"
+                  : ngx_queues_text_starts(&u->schema, "http")
+                  ? "set \"proxy_http_version 1.1\", and have the application "
+                    "send Content-Length or chunked encoding"
+                  : "have the application send Content-Length");
+}
+
+
 void
 ngx_queues_push_location_finalized(ngx_queues_push_attempt_t *a, ngx_int_t rc)
 {
@@ -358,6 +396,7 @@ ngx_queues_push_location_finalized(ngx_queues_push_attempt_t *a, ngx_int_t rc)
         return;
     }
 
+    ngx_queues_push_location_check_framing(a);
     ngx_queues_push_attempt_answered(a);
 }
 
