@@ -15,6 +15,7 @@ use Test::More;
 use NgxQueues::Client;
 use NgxQueues::Docs ();
 use NgxQueues::Docs::Guides;
+use NgxQueues::Enqueue 'queue';
 use NgxQueues::Process qw/spawn reap gone stop slurp spurt
                           sanitizer_env sanitizer_reports/;
 use NgxQueues::Queue;
@@ -80,11 +81,34 @@ like($metrics->{body}, qr/^queues_queue_failed_attempts_total\{.*queue="charges"
 is($guides->client(8080)->get('/metrics')->{status}, 401, 'they need the API key');
 like(slurp("$dir/out"), qr{Metrics +http://127\.0\.0\.1:\d+/metrics\b}, 'their URL is printed');
 
+# Saves a file in http.d and runs the printed command. Returns its output and status.
+
+sub reload_with {
+    my ($text) = @_;
+
+    my ($command) = slurp("$dir/out") =~ /reload nginx:\s+(\S+)/;
+
+    spurt("$dir/run/http.d/added.conf", $text);
+
+    return ($shell->run("$command 2>&1 && echo succeeded || echo failed"))[0]{out};
+}
+
+my $taken = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 1);
+
+like(reload_with('queues_push_allow_localhost off; queues_queue acme/shop/added;'),
+     qr/^succeeded$/m, 'the printed command reloads, also if a file overrides a default');
+ok(queue($guides->client(8080, key => $key), 'added')->{declared}, 'the file applies');
+like(reload_with('misspelled;'), qr/unknown directive "misspelled".*^failed$/ms,
+     'it reports an invalid file');
+like(reload_with('server { listen 127.0.0.1:' . $taken->sockport . '; }'),
+     qr/Address already in use.*^failed$/ms, 'and a port that is taken');
+
 # Ctrl-C
 
 ok(stop($run, 'INT', 20), 'it ends');
 ok(!IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port{8080}"), 'nginx has ended');
 ok(!-e "$dir/run/redis.sock", 'and Redis');
+like(reload_with(''), qr/not running.*^failed$/ms, 'a reload then says so');
 
 # Starts another run, and returns its output.
 
@@ -101,8 +125,8 @@ sub restart {
 # The printed command moves long backlogs to disk.
 
 unlink "$dir/run/http.d/inbox.conf" or die "unlink: $!\n";
-$shell->run(slurp("$dir/out") =~ /^ +(echo 'queues_backlog .*)/m);
 restart('disk');
+$shell->run(slurp("$dir/out") =~ /^ +(echo 'queues_backlog .*)/m);
 
 my $queue = NgxQueues::Queue->new(undef, project => 'acme/long',
     client => NgxQueues::Client->new(port => $port{8080}, key => $key));
