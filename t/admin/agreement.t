@@ -150,7 +150,7 @@ $server->redis->advance(901);
 work($working, 100);
 webhook('/fine') for 1 .. 10;
 
-$failing->send(1 .. 5);
+$failing->send(('x') x 5);
 $failing->fail(7200, 'declined', $failing->receive(maxMessages => 5));
 webhook('/inbox', 'outdated') for 1 .. 3;
 1 while $large->post('/messages', { messages => [ { body => 'x' x 20_000 } ] })->{status} == 201;

@@ -18,6 +18,7 @@
 #define NGX_QUEUES_REDIS_INSPECTED                                            \
     ((ngx_queues_check_bit(NGX_QUEUES_CHECK_NOT_CHECKED) - 1)                 \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_UNAVAILABLE)                    \
+     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_PROJECT_FULL)                   \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_DATA_LOSS)                      \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_DECLARATION_FAILING)            \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_REMOVED_PARAMETER)              \

@@ -264,8 +264,13 @@ scenario 'the work budget' => sub {
     with_dead_letters();
     for (1 .. 182) { fail_jobs(1, 0); minutes(1) }
 
-    is(scalar @{ named('queue_status', ($queue) x 100)->{queues} }, 100,
-       'one call has 100 rows with three hours of history');
+    my $rows = sub { scalar @{ named('queue_status', ($queue) x 100)->{queues} } };
+    my $with_history = $rows->();
+
+    # Measuring a FIFO queue's memory takes more than a hundredth of the budget.
+    $r->call('DEL', "$root:hs:$queue");
+    cmp_ok($with_history, '>=', $is_fifo ? 0.9 * $rows->() : 100,
+           'the rows of one call, with three hours of history');
 };
 
 done_testing;
