@@ -164,7 +164,7 @@ wait_for { $client->get('/down')->{status} == 502 && ++$failed == 3 };
 my $pubsub = NgxQueues::Pubsub->new($server, project => 'p');
 
 $pubsub->topic($_) for qw/events dead/;
-$pubsub->sub('nacks', 'events', deadLetterPolicy => { deadLetterTopic => 'projects/p/topics/dead' });
+$pubsub->sub('nacks', 'events', deadLetterPolicy => { deadLetterTopic => 'dead' });
 $pubsub->publish('events', 'x');
 $pubsub->modify('nacks', 0, $pubsub->pull('nacks', 1)) for 1 .. 5;
 
