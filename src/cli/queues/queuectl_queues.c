@@ -155,30 +155,6 @@ const queuectl_command_t  queuectl_queues_commands[] = {
 };
 
 
-queuectl_exit_e
-queuectl_queues_call(queuectl_t *q, const char *method, const char *name,
-    const char *rest, queuectl_buf_t *body, queuectl_answer_t *a)
-{
-    queuectl_request_t  r = {
-        .method = method, .kind = "queues", .name = name, .path = rest,
-        .body = body, .once = (name == NULL)
-    };
-
-    return queuectl_http_call(q, &r, a);
-}
-
-
-int
-queuectl_queue_try_get(queuectl_t *q, const char *name, queuectl_answer_t *a)
-{
-    queuectl_request_t  r = {
-        .method = "GET", .kind = "queues", .name = name, .no_retry = 1
-    };
-
-    return queuectl_http_send(q, &r, a) == QUEUECTL_OK;
-}
-
-
 static queuectl_exit_e
 queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body, int is_update)
 {

@@ -181,26 +181,6 @@ queuectl_receive_drain(queuectl_t *q)
 
 /* a key that may not read the queue does without */
 
-long long
-queuectl_queue_number(queuectl_t *q, int counts, const char *name)
-{
-    long long          number;
-    queuectl_answer_t  a;
-
-    if (!queuectl_queue_try_get(q, q->arguments[0], &a)
-        || !queuectl_json_member_number(
-                counts ? queuectl_json_get(a.json, "counts") : a.json, name,
-                &number))
-    {
-        number = 0;
-    }
-
-    queuectl_http_free(&a);
-
-    return number;
-}
-
-
 static queuectl_exit_e
 queuectl_receive_all(queuectl_t *q, queuectl_receive_t *re)
 {
