@@ -328,18 +328,14 @@ like($r->{err}, qr/lines 1 to 2 may or may not have been stored/, 'nobody knows'
 
 $e->on("$path/q/messages/receive", { body => '{"messages":[]}' });
 
-for my $case ([fifo => 19_999, 0], [fifo => 20_000, 1], [standard => 119_999, 0],
-              [standard => 120_000, 1], [fifo => 20_000, 0, 1], [standard => 120_300, 1, 300],
-              [standard => 1_119_999, 0, 1_119_999], [standard => 1_120_000, 1, 1_120_000])
-{
-    my ($kind, $in_flight, $stopped, $retrying) = @$case;
-    my $counts = qq("inFlight":$in_flight) . ($retrying ? qq(,"retrying":$retrying) : '');
-    my $queue = qq({"name":"q","kind":"$kind","counts":{$counts}});
+for my $stopped (0, 1) {
+    my $problem = $stopped ? '{"code":"in_flight_limit","title":"In-flight limit"}' : '';
+    my $queue = qq({"name":"q","counts":{"inFlight":120000},"problems":[$problem]});
 
     $e->on('*', { body => qq({"queues":[$queue]}) }, { body => $queue });
     is(() = ($c->ok({ env => \%env }, qw/queues list/)->{out}
              . $c->ok({ env => \%env }, qw/receive q/)->{err}) =~ /in-flight limit/gi,
-       2 * $stopped, "the list and a receive with $counts, $kind");
+       2 * $stopped, "the list and a receive with the problems [$problem]");
 }
 
 $e->on('*', { body => '{"points":[{"at":"old","inFlight":5},'

@@ -46,8 +46,8 @@ subtest 'one order among 10,000 dead letters' => sub {
 
     my $list = output(qw/queues list/);
 
-    like($list, qr/^failed +standard +Dead letters \(10000\) /m, 'dead letters');
-    like($list, qr/^orders +standard +Deliveries are failing \(http 200\) .* failed /m, 'health');
+    like($list, qr/^failed +standard +Dead letters  /m, 'dead letters');
+    like($list, qr/^orders +standard +Deliveries are failing\b.* failed /m, 'health');
 
     my $found = $cli->ok(qw/messages search failed a-9876/);
     my ($id) = $found->{out} =~ /^Message +(\S+)/m;
@@ -189,7 +189,7 @@ $cli->ok(qw/queues delete --yes stale/);
 $cli->ok(qw/topics create events/);
 $cli->ok(qw/topics subscribe events billing --push-endpoint location:broken/);
 $cli->ok(qw/topics publish events x/);
-ok(wait_for(sub { output(qw/subs list/) =~ /push +failing \(http 500\)/ }),
+ok(wait_for(sub { output(qw/subs list/) =~ /push +Deliveries are failing/ }),
    'Pub/Sub push health');
 like(output(qw/subs get billing/), qr/^Last error .*no database/m, 'and error');
 

@@ -129,10 +129,10 @@ is_deeply($r->{json}[0]{expirationPolicy}, {}, 'and never deleted');
 
 is($c->ok(qw/subs list/)->{out}, <<'END_OF_TABLE', 'list: a table');
 SUBSCRIPTION  TOPIC   KIND  HEALTH   ACK DEADLINE  RETENTION  DEAD LETTERS  LABELS
-all           orders  pull  -                  1m         1d  failed        a=b
+all           orders  pull  healthy            1m         1d  failed        a=b
 hook          orders  push  healthy           10s         7d  -             -
-one           orders  pull  -                 10s         7d  -             -
-two           orders  pull  -                 10s         7d  -             -
+one           orders  pull  healthy           10s         7d  -             -
+two           orders  pull  healthy           10s         7d  -             -
 END_OF_TABLE
 
 is($c->ok(qw/subs list --names/)->{out}, "all\nhook\none\ntwo\n", 'names');

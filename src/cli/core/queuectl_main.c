@@ -169,6 +169,10 @@ main(int argc, char **argv)
     setlocale(LC_CTYPE, "C.UTF-8");
     queuectl_signal_init();
 
+    /* otherwise a failed allocation would silently drop a row */
+
+    cJSON_InitHooks(&(cJSON_Hooks) { queuectl_alloc, free });
+
     if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
         queuectl_error("cannot initialize libcurl");
         return QUEUECTL_FAILED;

@@ -3,6 +3,7 @@
 
 #include "queuectl_gates.h"
 #include "../core/queuectl_fields.h"
+#include "../text/queuectl_problems.h"
 
 #include <string.h>
 
@@ -31,16 +32,25 @@ static const queuectl_flag_t  queuectl_gates_pause_flags[] = {
     { NULL, 0, 0, NULL, NULL }
 };
 
+static const queuectl_remedy_t  queuectl_gate_remedies[] = {
+    { "requests_rejected", "To raise the limits",
+      "gates update", " --max-concurrency N --max-waiting N" },
+    { "full", "To raise the limits",
+      "gates update", " --max-concurrency N --max-waiting N" },
+    { "paused", "To resume", "gates resume", "" },
+    { NULL, NULL, NULL, NULL }
+};
+
 
 const queuectl_command_t  queuectl_gates_commands[] = {
     { "gates", "list", "", 0, 0, QUEUECTL_API,
-      "List gates with their running and waiting requests",
+      "List gates and their requests, those with problems first",
       "A gate limits the requests to an application. To create one, add\n"
       "queues_gate to nginx.conf.\n",
       queuectl_names_flags, queuectl_gates_list },
 
     { "gates", "get", "GATE", 1, 1, QUEUECTL_API,
-      "Show a gate's state, counts and limits", NULL, NULL,
+      "Show a gate's state, counts, limits and problems", NULL, NULL,
       queuectl_gates_get },
 
     { "gates", "update", "GATE", 1, 1, QUEUECTL_API, "Change a gate's limits",
@@ -77,17 +87,25 @@ queuectl_gate_count(queuectl_span_t gate, const char *name)
 }
 
 
-void
-queuectl_gate_state(queuectl_buf_t *text, queuectl_span_t gate)
+static void
+queuectl_gate_describe(queuectl_buf_t *text, const cJSON *gate)
 {
-    if (!queuectl_json_member_text(gate, "state", text) || text->len == 0) {
-        queuectl_buf_text(text, "-");
-    }
+    queuectl_buf_text(text, queuectl_shown(gate, "state"));
 
-    if (queuectl_json_is_string(queuectl_json_get(gate, "pausedUntil"))) {
-        queuectl_buf_text(text, " until ");
-        queuectl_json_member_text(gate, "pausedUntil", text);
+    if (cJSON_IsString(cJSON_GetObjectItem(gate, "pausedUntil"))) {
+        queuectl_buf_print(text, " until %s",
+                           queuectl_shown(gate, "pausedUntil"));
     }
+}
+
+
+void
+queuectl_gate_state(queuectl_buf_t *text, queuectl_span_t json)
+{
+    cJSON  *gate = cJSON_ParseWithLength(json.data, json.len);
+
+    queuectl_gate_describe(text, gate);
+    cJSON_Delete(gate);
 }
 
 
@@ -113,12 +131,13 @@ queuectl_gate_report(queuectl_t *q, queuectl_span_t gate)
 /* Adds a row.  With "labels", each value has a labeled row of its own. */
 
 static void
-queuectl_gate_cells(queuectl_table_t *table, queuectl_span_t gate,
+queuectl_gate_cells(queuectl_table_t *table, const cJSON *gate,
     const char *const *labels)
 {
-    size_t          i;
-    long long       n;
-    queuectl_buf_t  text = { 0 };
+    size_t           i;
+    long long        n;
+    const cJSON     *counts = cJSON_GetObjectItem(gate, "counts");
+    queuectl_buf_t   text = { 0 };
 
     static const char *const  members[] = {
         "name", "state", "running", "waiting", "maxConcurrency",
@@ -127,17 +146,22 @@ queuectl_gate_cells(queuectl_table_t *table, queuectl_span_t gate,
 
     for (i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
         queuectl_buf_clear(&text);
-        n = queuectl_gate_count(gate, members[i]);
+        n = queuectl_shown_number(gate, members[i]);
 
-        if (strcmp(members[i], "state") == 0) {
-            queuectl_gate_state(&text, gate);
+        if (strcmp(members[i], "name") == 0) {
+            queuectl_buf_text(&text, queuectl_shown(gate, "name"));
 
-        } else if (n >= 0
-                   || (queuectl_json_member_number(gate, members[i], &n) && n))
-        {
+        } else if (strcmp(members[i], "state") == 0) {
+            queuectl_gate_describe(&text, gate);
+
+        } else if (cJSON_HasObjectItem(counts, members[i])) {
+            queuectl_buf_print(&text, "%lld",
+                               queuectl_shown_number(counts, members[i]));
+
+        } else if (n) {
             queuectl_buf_print(&text, "%lld", n);
 
-        } else if (!queuectl_json_member_text(gate, members[i], &text)) {
+        } else {
             queuectl_buf_text(&text, labels ? "no limit" : "-");
         }
 
@@ -152,19 +176,44 @@ queuectl_gate_cells(queuectl_table_t *table, queuectl_span_t gate,
 }
 
 
+static void
+queuectl_gates_table(queuectl_t *q, queuectl_span_t json)
+{
+    cJSON             *gates = cJSON_ParseWithLength(json.data, json.len);
+    const cJSON       *gate;
+    queuectl_table_t   table;
+
+    static const char *const  headings[] = {
+        "NAME", "STATE", ">RUNNING", ">WAITING", ">MAX CONCURRENCY",
+        ">PER GROUP", ">MAX WAITING", "STATUS"
+    };
+
+    queuectl_problems_sort(gates);
+    queuectl_table_init(&table, headings,
+                        sizeof(headings) / sizeof(headings[0]));
+
+    cJSON_ArrayForEach(gate, gates) {
+        queuectl_gate_cells(&table, gate, NULL);
+        queuectl_table_status(&table, gate, "Healthy");
+    }
+
+    if (!queuectl_table_end(q, &table)) {
+        queuectl_note(q, "no gates in %s; queues_gate in nginx.conf creates "
+                         "one", q->project);
+    }
+
+    queuectl_problems_note(q, gates, "gate");
+    cJSON_Delete(gates);
+}
+
+
 static queuectl_exit_e
 queuectl_gates_list(queuectl_t *q)
 {
     queuectl_exit_e     rc;
     queuectl_span_t     gates, gate = { 0 };
-    queuectl_table_t    table;
     queuectl_answer_t   a;
     queuectl_request_t  r = { .method = "GET", .kind = "gates" };
-
-    static const char *const  headings[] = {
-        "NAME", "STATE", ">RUNNING", ">WAITING", ">MAX CONCURRENCY",
-        ">PER GROUP", ">MAX WAITING"
-    };
 
     rc = queuectl_http_call(q, &r, &a);
 
@@ -173,26 +222,18 @@ queuectl_gates_list(queuectl_t *q)
         return rc ? rc : QUEUECTL_FAILED;
     }
 
-    queuectl_table_init(&table, headings,
-                        sizeof(headings) / sizeof(headings[0]));
-
-    while (queuectl_json_next(gates, &gate)) {
-        if (q->json) {
+    if (q->json) {
+        while (queuectl_json_next(gates, &gate)) {
             queuectl_out_json(gate);
-
-        } else if (queuectl_given(q, "names")) {
-            queuectl_out_string("", queuectl_json_get(gate, "name"), "-", "\n");
-
-        } else {
-            queuectl_gate_cells(&table, gate, NULL);
         }
-    }
 
-    if (!queuectl_table_end(q, &table) && !q->json
-        && !queuectl_given(q, "names"))
-    {
-        queuectl_note(q, "no gates in %s; queues_gate in nginx.conf creates "
-                         "one", q->project);
+    } else if (queuectl_given(q, "names")) {
+        while (queuectl_json_next(gates, &gate)) {
+            queuectl_out_string("", queuectl_json_get(gate, "name"), "-", "\n");
+        }
+
+    } else {
+        queuectl_gates_table(q, gates);
     }
 
     queuectl_http_free(&a);
@@ -202,9 +243,10 @@ queuectl_gates_list(queuectl_t *q)
 
 
 static void
-queuectl_gate_show(queuectl_t *q, queuectl_span_t gate)
+queuectl_gate_show(queuectl_t *q, queuectl_span_t json)
 {
-    queuectl_table_t  table;
+    cJSON             *gate;
+    queuectl_table_t   table;
 
     static const char *const  labels[] = {
         "Name", "State", "Running", "Waiting", "Max concurrency",
@@ -212,18 +254,18 @@ queuectl_gate_show(queuectl_t *q, queuectl_span_t gate)
     };
 
     if (q->json) {
-        queuectl_out_json(gate);
+        queuectl_out_json(json);
         return;
     }
 
+    gate = cJSON_ParseWithLength(json.data, json.len);
+
     queuectl_table_init(&table, NULL, 2);
     queuectl_gate_cells(&table, gate, labels);
+    queuectl_table_problems(&table, gate, "Healthy", queuectl_gate_remedies);
     queuectl_table_end(q, &table);
 
-    if (queuectl_json_member_is(gate, "state", "paused")) {
-        queuectl_note(q, "no new request starts; to end the pause: "
-                         "queuectl gates resume %s", q->arguments[0]);
-    }
+    cJSON_Delete(gate);
 }
 
 

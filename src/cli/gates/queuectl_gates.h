@@ -15,7 +15,7 @@ long long queuectl_gate_count(queuectl_span_t gate, const char *name);
 
 /* adds "active", "paused" or "paused until TIMESTAMP" */
 
-void queuectl_gate_state(queuectl_buf_t *text, queuectl_span_t gate);
+void queuectl_gate_state(queuectl_buf_t *text, queuectl_span_t json);
 
 /* reports the result of a pause or resume */
 

@@ -1,7 +1,7 @@
 
 /* Points from a queue to its dead letters. */
 
-#include "queuectl_problems.h"
+#include "queuectl_status.h"
 
 
 typedef enum {
@@ -11,24 +11,24 @@ typedef enum {
 } queuectl_role_e;
 
 
-cJSON *
-queuectl_dead_letter_queue(queuectl_t *q, queuectl_span_t queue)
+/* NULL if the queue has no dead-letter queue */
+
+static const char *
+queuectl_dead_letter_queue_id(const cJSON *queue)
 {
-    cJSON              *dead = NULL;
-    queuectl_buf_t      id = { 0 };
-    queuectl_answer_t   a = { 0 };
+    const cJSON  *policy = cJSON_GetObjectItem(queue, "redrivePolicy");
 
-    if (queuectl_json_member_text(queuectl_json_get(queue, "redrivePolicy"),
-                                  "deadLetterQueueId", &id)
-        && queuectl_queue_try_get(q, id.data, &a))
-    {
-        dead = cJSON_ParseWithLength(a.json.data, a.json.len);
-    }
+    return cJSON_GetStringValue(cJSON_GetObjectItem(policy,
+                                                    "deadLetterQueueId"));
+}
 
-    queuectl_http_free(&a);
-    queuectl_buf_free(&id);
 
-    return dead;
+cJSON *
+queuectl_dead_letter_queue(queuectl_t *q, const cJSON *queue)
+{
+    const char  *id = queuectl_dead_letter_queue_id(queue);
+
+    return id ? queuectl_queue_read(q, id) : NULL;
 }
 
 
@@ -38,12 +38,12 @@ queuectl_dead_letters_summary(const cJSON *dead, queuectl_buf_t *text)
     const char   *name = queuectl_shown(dead, "name");
     const cJSON  *counts = cJSON_GetObjectItem(dead, "counts");
 
-    if (queuectl_backlog_of(counts) <= 0) {
+    if (queuectl_backlog_of(dead) <= 0) {
         return 0;
     }
 
     queuectl_buf_print(text, "%lld in %s, the oldest expires in ",
-                       queuectl_backlog_of(counts), name);
+                       queuectl_backlog_of(dead), name);
     queuectl_buf_seconds(text,
                   queuectl_shown_number(dead, "retentionSeconds")
                   - queuectl_shown_number(counts, "oldestMessageAgeSeconds"));
@@ -56,21 +56,18 @@ queuectl_dead_letters_summary(const cJSON *dead, queuectl_buf_t *text)
 void
 queuectl_dead_letters_note(queuectl_t *q, const char *name)
 {
-    cJSON              *dead;
-    queuectl_buf_t      text = { 0 };
-    queuectl_answer_t   a = { 0 };
+    cJSON           *queue, *dead;
+    queuectl_buf_t   text = { 0 };
 
-    if (!q->quiet && !q->json && queuectl_queue_try_get(q, name, &a)) {
-        dead = queuectl_dead_letter_queue(q, a.json);
+    queue = (q->quiet || q->json) ? NULL : queuectl_queue_read(q, name);
+    dead = queuectl_dead_letter_queue(q, queue);
 
-        if (queuectl_dead_letters_summary(dead, &text)) {
-            queuectl_note(q, "dead letters: %s", text.data);
-        }
-
-        cJSON_Delete(dead);
+    if (queuectl_dead_letters_summary(dead, &text)) {
+        queuectl_note(q, "dead letters: %s", text.data);
     }
 
-    queuectl_http_free(&a);
+    cJSON_Delete(dead);
+    cJSON_Delete(queue);
     queuectl_buf_free(&text);
 }
 
@@ -80,44 +77,29 @@ queuectl_dead_letters_note(queuectl_t *q, const char *name)
 static queuectl_role_e
 queuectl_queue_role(queuectl_t *q, queuectl_buf_t *dead_letter_queue)
 {
-    cJSON              *dead;
-    queuectl_role_e     role;
-    queuectl_status_t   status;
-    queuectl_answer_t   a = { 0 };
+    cJSON            *dead, *queue = queuectl_queue_read(q, q->arguments[0]);
+    const char       *id = queuectl_dead_letter_queue_id(queue);
+    queuectl_role_e   role;
 
-    if (!queuectl_queue_try_get(q, q->arguments[0], &a)) {
-        queuectl_http_free(&a);
-        return QUEUECTL_ROLE_OTHER;
-    }
-
-    queuectl_status_init(&status, a.json);
-
-    if (!cJSON_HasObjectItem(status.counts, "deadLetterSource")
-        || queuectl_status_count(&status, "deadLetterSource") > 0
-        || queuectl_status_is_archive(&status))
+    if (!cJSON_HasObjectItem(cJSON_GetObjectItem(queue, "counts"),
+                             "deadLetterSource")
+        || queuectl_queue_count(queue, "deadLetterSource") > 0
+        || queuectl_queue_is_archive(queue))
     {
         role = QUEUECTL_ROLE_OTHER;
 
-    } else if (queuectl_json_member_text(
-                   queuectl_json_get(a.json, "redrivePolicy"),
-                   "deadLetterQueueId", dead_letter_queue))
-    {
+    } else if (id) {
         role = QUEUECTL_ROLE_SOURCE;
-        dead = queuectl_dead_letter_queue(q, a.json);
-
-        if (dead) {
-            queuectl_buf_clear(dead_letter_queue);
-            queuectl_buf_text(dead_letter_queue, queuectl_shown(dead, "name"));
-        }
-
+        dead = queuectl_queue_read(q, id);
+        queuectl_buf_text(dead_letter_queue,
+                          dead ? queuectl_shown(dead, "name") : id);
         cJSON_Delete(dead);
 
     } else {
         role = QUEUECTL_ROLE_PLAIN;
     }
 
-    cJSON_Delete(status.queue);
-    queuectl_http_free(&a);
+    cJSON_Delete(queue);
 
     return role;
 }

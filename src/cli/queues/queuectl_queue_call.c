@@ -46,3 +46,19 @@ queuectl_queue_number(queuectl_t *q, int counts, const char *name)
 
     return number;
 }
+
+
+cJSON *
+queuectl_queue_read(queuectl_t *q, const char *name)
+{
+    cJSON              *queue = NULL;
+    queuectl_answer_t   a;
+
+    if (queuectl_queue_try_get(q, name, &a)) {
+        queue = cJSON_ParseWithLength(a.json.data, a.json.len);
+    }
+
+    queuectl_http_free(&a);
+
+    return queue;
+}

@@ -1,25 +1,12 @@
 
 /* The list of queues. */
 
-#include "queuectl_problems.h"
+#include "queuectl_status.h"
 
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
+#include <unistd.h>
 
 
-#define QUEUECTL_DISK_COLUMN     9
-
-/* A trend takes a request.  This many are read, and more within the time. */
-#define QUEUECTL_TRENDS_LEAST    20
-#define QUEUECTL_TRENDS_SECONDS  2
-
-
-typedef struct {
-    queuectl_status_t   status;
-    queuectl_problem_e  worst;
-    size_t              position;       /* in the server's list */
-} queuectl_listed_t;
+#define QUEUECTL_DISK_COLUMN  9
 
 
 static queuectl_exit_e
@@ -32,7 +19,7 @@ queuectl_queue_item(queuectl_t *q, queuectl_span_t item, void *items)
         queuectl_out_string("", queuectl_json_get(item, "name"), "-", "\n");
 
     } else {
-        queuectl_strings_add(items, item);
+        cJSON_AddItemToArray(items, cJSON_ParseWithLength(item.data, item.len));
     }
 
     return QUEUECTL_OK;
@@ -78,73 +65,51 @@ queuectl_queue_counted(queuectl_t *q, queuectl_span_t item, void *data)
 
 
 static void
-queuectl_problem_detail(queuectl_buf_t *text, const queuectl_status_t *status,
-    queuectl_problem_e problem)
+queuectl_count_cell(queuectl_table_t *table, const cJSON *queue,
+    const char *state)
 {
-    long long  retrying = queuectl_status_count(status, "retrying");
+    if (cJSON_HasObjectItem(cJSON_GetObjectItem(queue, "counts"), state)) {
+        queuectl_table_print_cell(table, "%lld",
+                                  queuectl_queue_count(queue, state));
 
-    if (problem == QUEUECTL_DELIVERIES_FAILING) {
-        queuectl_buf_error_class(text,
-                          cJSON_GetObjectItem(status->subscription, "status"));
-
-    } else if (problem == QUEUECTL_JOBS_FAILING && retrying > 0) {
-        queuectl_buf_print(text, " (%lld retrying)", retrying);
-
-    } else if (problem == QUEUECTL_RETRYING) {
-        queuectl_buf_print(text, " (%lld)", retrying);
-
-    } else if (problem == QUEUECTL_DEAD_LETTERS) {
-        queuectl_buf_print(text, " (%lld)",
-                           queuectl_status_count(status, "visible"));
-
-    } else if (problem == QUEUECTL_OLD_BACKLOG) {
-        queuectl_buf_text(text, " (");
-        queuectl_buf_seconds(text,
-                     queuectl_status_count(status, "oldestMessageAgeSeconds"));
-        queuectl_buf_text(text, ")");
+    } else {
+        queuectl_table_add(table, "-");
     }
 }
 
 
 static void
-queuectl_queue_status(queuectl_table_t *table, const queuectl_status_t *status)
+queuectl_backlog_cells(queuectl_table_t *table, const cJSON *queue)
 {
-    queuectl_buf_t      text = { 0 };
-    queuectl_problem_e  problem;
+    queuectl_count_cell(table, queue, "visible");
 
-    for (problem = queuectl_problem_from(status, 0);
-         problem != QUEUECTL_NO_PROBLEM;
-         problem = queuectl_problem_from(status, problem + 1))
-    {
-        queuectl_buf_print(&text, "%s%s", text.len ? ", " : "",
-                           queuectl_problem_label(problem));
-        queuectl_problem_detail(&text, status, problem);
+    if (cJSON_HasObjectItem(queue, "counts")) {
+        queuectl_table_print_cell(table, "%lld",
+                                  queuectl_queue_count(queue, "running"));
+
+    } else {
+        queuectl_table_add(table, "-");
     }
 
-    queuectl_table_add(table, text.len ? text.data
-                              : queuectl_status_is_archive(status) ? "Archive"
-                              : status->counts ? queuectl_all_clear(status)
-                              : "-");
-    queuectl_buf_free(&text);
+    queuectl_count_cell(table, queue, "retrying");
+    queuectl_count_cell(table, queue, "delayed");
+
+    if (queuectl_backlog_of(queue) > 0) {
+        queuectl_table_seconds(table,
+            queuectl_queue_count(queue, "oldestMessageAgeSeconds"));
+
+    } else {
+        queuectl_table_add(table, "-");
+    }
 }
 
 
 static void
-queuectl_queue_row(queuectl_t *q, const queuectl_status_t *status,
-    queuectl_table_t *table)
+queuectl_setting_cells(queuectl_t *q, queuectl_table_t *table,
+    const cJSON *queue)
 {
-    size_t        i;
-    const cJSON  *queue = status->queue, *counts = status->counts, *policy;
+    const cJSON  *policy = cJSON_GetObjectItem(queue, "redrivePolicy");
 
-    static const char *const  states[] = {
-        "visible", "inFlight", "delayed", "retrying", NULL
-    };
-
-    policy = cJSON_GetObjectItemCaseSensitive(queue, "redrivePolicy");
-
-    queuectl_table_add(table, queuectl_shown(queue, "name"));
-    queuectl_table_add(table, queuectl_shown(queue, "kind"));
-    queuectl_queue_status(table, status);
     queuectl_table_seconds(table,
         queuectl_shown_number(queue, "visibilityTimeoutSeconds"));
     queuectl_table_seconds(table,
@@ -154,6 +119,26 @@ queuectl_queue_row(queuectl_t *q, const queuectl_status_t *status,
         ? queuectl_queue_name(q, queuectl_shown(policy, "deadLetterQueueId"))
         : "-");
     queuectl_table_add(table, queuectl_shown(queue, "createdAt"));
+}
+
+
+static void
+queuectl_queue_row(queuectl_t *q, queuectl_table_t *table, const cJSON *queue,
+    int has_settings)
+{
+    const cJSON  *counts = cJSON_GetObjectItem(queue, "counts");
+
+    queuectl_table_add(table, queuectl_shown(queue, "name"));
+    queuectl_table_add(table, queuectl_shown(queue, "kind"));
+    queuectl_table_status(table, queue, queuectl_all_clear(queue, "Archive"));
+
+    if (has_settings) {
+        queuectl_setting_cells(q, table, queue);
+
+    } else {
+        queuectl_backlog_cells(table, queue);
+    }
+
     queuectl_table_size(table, counts, "approximateBytes");
 
     if (queuectl_shown_number(counts, "approximateDiskBytes") > 0) {
@@ -163,136 +148,64 @@ queuectl_queue_row(queuectl_t *q, const queuectl_status_t *status,
         queuectl_table_add(table, "-");
     }
 
-    for (i = 0; states[i] && queuectl_given(q, "counts"); i++) {
-        if (cJSON_HasObjectItem(counts, states[i])) {
-            queuectl_table_print_cell(table, "%lld",
-                                      queuectl_shown_number(counts, states[i]));
-
-        } else {
-            queuectl_table_add(table, "-");
-        }
+    if (queuectl_given(q, "counts")) {
+        queuectl_count_cell(table, queue, "visible");
+        queuectl_count_cell(table, queue, "inFlight");
+        queuectl_count_cell(table, queue, "delayed");
+        queuectl_count_cell(table, queue, "retrying");
     }
-}
-
-
-static int
-queuectl_listed_by_age(const void *one, const void *two)
-{
-    const queuectl_listed_t  *a = one, *b = two;
-
-    long long  ages[] = {
-        queuectl_status_count(&a->status, "oldestMessageAgeSeconds"),
-        queuectl_status_count(&b->status, "oldestMessageAgeSeconds")
-    };
-
-    return (ages[0] < ages[1]) - (ages[0] > ages[1]);
-}
-
-
-static int
-queuectl_listed_by_urgency(const void *one, const void *two)
-{
-    const queuectl_listed_t  *a = one, *b = two;
-
-    return a->worst != b->worst ? (int) a->worst - (int) b->worst
-           : (a->position > b->position) - (a->position < b->position);
-}
-
-
-/* Puts the worst first.  Returns how many trends it had no time to read. */
-
-static size_t
-queuectl_listed_assess(queuectl_t *q, queuectl_listed_t *queues, size_t n)
-{
-    size_t  i, read, unread;
-    time_t  deadline = time(NULL) + QUEUECTL_TRENDS_SECONDS;
-
-    /* failing jobs and a growing backlog both leave old messages */
-
-    qsort(queues, n, sizeof(*queues), queuectl_listed_by_age);
-
-    for (i = read = unread = 0; i < n && !queuectl_interrupts(); i++) {
-        if (queuectl_status_needs_trend(&queues[i].status)) {
-
-            if (read++ < QUEUECTL_TRENDS_LEAST || time(NULL) < deadline) {
-                queuectl_trend_read(q, &queues[i].status);
-
-            } else {
-                unread++;
-            }
-        }
-
-        queues[i].worst = queuectl_problem_from(&queues[i].status, 0);
-    }
-
-    qsort(queues, n, sizeof(*queues), queuectl_listed_by_urgency);
-
-    return unread;
 }
 
 
 static void
-queuectl_queues_table(queuectl_t *q, queuectl_strings_t *items)
+queuectl_queues_table(queuectl_t *q, cJSON *queues)
 {
-    size_t              i, unread, unhealthy;
+    int                 has_settings;
+    const char        **headings;
+    const cJSON        *queue;
     queuectl_table_t    table;
-    queuectl_listed_t  *queues;
 
-    const char  *headings[] = {
+    const char  *with_settings[] = {
         "NAME", "KIND", "STATUS", ">VISIBILITY", ">RETENTION", ">DELAY",
         "DEAD LETTERS", "CREATED", ">MEMORY", ">DISK", ">VISIBLE",
         ">IN FLIGHT", ">DELAYED", ">RETRYING"
     };
 
-    queues = queuectl_grow(NULL, items->n, sizeof(*queues));
+    const char  *with_backlog[] = {
+        "NAME", "KIND", "STATUS", ">VISIBLE", ">RUNNING", ">RETRYING",
+        ">DELAYED", ">OLDEST", ">MEMORY", ">DISK"
+    };
 
-    for (i = 0; i < items->n; i++) {
-        queues[i] = (queuectl_listed_t) { .worst = QUEUECTL_NO_PROBLEM,
-                                          .position = i };
-        queuectl_status_init(&queues[i].status, queuectl_span(items->items[i]));
-        queuectl_queue_name_learn(q, queues[i].status.queue);
+    /* scripts rely on the columns of piped output */
+
+    has_settings = queuectl_given(q, "counts") || !isatty(STDOUT_FILENO);
+    headings = has_settings ? with_settings : with_backlog;
+
+    cJSON_ArrayForEach(queue, queues) {
+        queuectl_queue_name_learn(q, queue);
     }
 
-    unread = queuectl_listed_assess(q, queues, items->n);
+    queuectl_problems_sort(queues);
     queuectl_table_init(&table, headings,
                         queuectl_given(q, "counts") ? 14 : 10);
 
-    for (i = unhealthy = 0; i < items->n; i++) {
-        queuectl_queue_row(q, &queues[i].status, &table);
-        unhealthy += (queues[i].worst != QUEUECTL_NO_PROBLEM);
+    cJSON_ArrayForEach(queue, queues) {
+        queuectl_queue_row(q, &table, queue, has_settings);
     }
 
     queuectl_table_hide_unused(&table, headings, QUEUECTL_DISK_COLUMN);
     queuectl_table_end(q, &table);
-
-    if (unread) {
-        queuectl_note(q, "the STATUS of %zu queues with younger messages "
-                         "ignores their history; narrow the list with --prefix",
-                      unread);
-    }
-
-    if (unhealthy) {
-        queuectl_note(q, "%zu %s attention; for the cause and the fix: "
-                         "queuectl queues get %s", unhealthy,
-                      unhealthy == 1 ? "queue needs" : "queues need",
-                      queuectl_shown(queues[0].status.queue, "name"));
-    }
-
-    for (i = 0; i < items->n; i++) {
-        cJSON_Delete(queues[i].status.queue);
-    }
-
-    free(queues);
+    queuectl_problems_note(q, queues, "queue");
 }
 
 
 queuectl_exit_e
 queuectl_queues_list(queuectl_t *q)
 {
-    int                 counts, full;
-    queuectl_buf_t      path = { 0 };
-    queuectl_exit_e     rc;
-    queuectl_strings_t  items = { 0 };
+    int               counts, full;
+    cJSON            *items;
+    queuectl_buf_t    path = { 0 };
+    queuectl_exit_e   rc;
 
     counts = queuectl_given(q, "counts");
 
@@ -301,22 +214,23 @@ queuectl_queues_list(queuectl_t *q)
     }
 
     full = !q->json && !queuectl_given(q, "names");
+    items = cJSON_CreateArray();
 
     queuectl_path(q, &path, "queues", NULL, "");
     queuectl_path_query(&path, "prefix", queuectl_text(q, "prefix"));
 
     rc = queuectl_list_pages(q, full ? QUEUECTL_LIST_FULL : 0, &path, "queues",
                              counts ? queuectl_queue_counted
-                                    : queuectl_queue_item, &items);
+                                    : queuectl_queue_item, items);
 
-    if (items.n) {
-        queuectl_queues_table(q, &items);
+    if (cJSON_GetArraySize(items) > 0) {
+        queuectl_queues_table(q, items);
 
     } else if (rc == QUEUECTL_OK && full) {
         queuectl_note(q, "no queues in %s", q->project);
     }
 
-    queuectl_strings_free(&items);
+    cJSON_Delete(items);
 
     return rc == QUEUECTL_OK && queuectl_interrupts() ? QUEUECTL_INTERRUPTED
                                                       : rc;

@@ -1,7 +1,7 @@
 
 /* Prints a queue: its health, backlog, first messages and settings. */
 
-#include "queuectl_problems.h"
+#include "queuectl_status.h"
 #include "queuectl_subscriptions.h"
 #include "queuectl_triage.h"
 
@@ -131,10 +131,10 @@ queuectl_show_schedule(queuectl_table_t *t, const cJSON *schedule)
 
 
 static void
-queuectl_show_settings(queuectl_t *q, queuectl_table_t *t,
-    const queuectl_status_t *status)
+queuectl_show_settings(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 {
-    const cJSON  *queue = status->queue, *schedule, *target;
+    const cJSON  *schedule, *target;
+    const cJSON  *subscription = cJSON_GetObjectItem(queue, "subscription");
 
     queuectl_table_add(t, "Ids");
     queuectl_table_print_cell(t, "%s, %s", queuectl_shown(queue, "queue"),
@@ -149,17 +149,8 @@ queuectl_show_settings(queuectl_t *q, queuectl_table_t *t,
     queuectl_show_optional(q, t, queue);
     queuectl_table_policies(t, queue);
 
-    if (status->subscription) {
-
-        /* the server warns only if the subscription has no delays of its own */
-
-        if (cJSON_IsObject(cJSON_GetObjectItem(queue, "retryPolicy"))
-            && strstr(queuectl_shown(queue, "warning"), "retry policy") == NULL)
-        {
-            queuectl_table_row(t, "", "Push deliveries ignore these delays.");
-        }
-
-        target = cJSON_GetObjectItem(status->subscription, "target");
+    if (subscription) {
+        target = cJSON_GetObjectItem(subscription, "target");
 
         queuectl_table_add(t, "Pushes to");
         queuectl_table_print_cell(t, "%s; see: queuectl subscriptions get %s",
@@ -179,12 +170,13 @@ queuectl_show_settings(queuectl_t *q, queuectl_table_t *t,
 
 
 static void
-queuectl_show_backlog(queuectl_table_t *t, const queuectl_status_t *status)
+queuectl_show_backlog(queuectl_table_t *t, const cJSON *queue)
 {
-    const cJSON     *counts = status->counts, *totals = status->totals;
+    const cJSON     *counts = cJSON_GetObjectItem(queue, "counts");
+    const cJSON     *totals = cJSON_GetObjectItem(queue, "totals");
     queuectl_buf_t   forecast = { 0 };
 
-    queuectl_buf_forecast(&forecast, status);
+    queuectl_buf_forecast(&forecast, queue);
     queuectl_table_row(t, "Backlog", forecast.data);
     queuectl_buf_free(&forecast);
 
@@ -194,8 +186,7 @@ queuectl_show_backlog(queuectl_table_t *t, const queuectl_status_t *status)
     if (cJSON_HasObjectItem(counts, "retrying")) {
         queuectl_table_add(t, "  Running");
         queuectl_table_print_cell(t, "%lld",
-                                  queuectl_shown_number(counts, "inFlight")
-                                  - queuectl_shown_number(counts, "retrying"));
+                                  queuectl_queue_count(queue, "running"));
         queuectl_table_number(t, "  Retrying", counts, "retrying");
     }
 
@@ -230,7 +221,7 @@ queuectl_show_backlog(queuectl_table_t *t, const queuectl_status_t *status)
 /* Returns the number of rows so far.  A key that may not peek gets none. */
 
 static int
-queuectl_show_state(queuectl_t *q, const queuectl_status_t *status,
+queuectl_show_state(queuectl_t *q, const cJSON *queue,
     const char *state, int rows)
 {
     queuectl_buf_t      path = { 0 }, copy = { 0 };
@@ -238,11 +229,11 @@ queuectl_show_state(queuectl_t *q, const queuectl_status_t *status,
     queuectl_answer_t   a;
     queuectl_request_t  r = {
         .method = "GET", .kind = "queues", .no_retry = 1,
-        .name = queuectl_shown(status->queue, "queue")
+        .name = queuectl_shown(queue, "queue")
     };
 
     if (rows >= QUEUECTL_SHOW_MESSAGES
-        || queuectl_status_count(status, state) <= 0)
+        || queuectl_queue_count(queue, state) <= 0)
     {
         return rows;
     }
@@ -270,19 +261,19 @@ queuectl_show_state(queuectl_t *q, const queuectl_status_t *status,
 
 
 static void
-queuectl_show_messages(queuectl_t *q, const queuectl_status_t *status)
+queuectl_show_messages(queuectl_t *q, const cJSON *queue)
 {
     int             rows;
-    const char     *name = queuectl_shown(status->queue, "name");
+    const char     *name = queuectl_shown(queue, "name");
     queuectl_buf_t  line = { 0 };
 
-    rows = queuectl_show_state(q, status, "inFlight", 0);
-    rows = queuectl_show_state(q, status, "visible", rows);
+    rows = queuectl_show_state(q, queue, "inFlight", 0);
+    rows = queuectl_show_state(q, queue, "visible", rows);
 
     if (rows) {
         queuectl_buf_print(&line, "To open one: queuectl messages get %s "
                            "MESSAGE. For more: queuectl peek %s%s", name, name,
-                           queuectl_status_count(status, "inFlight") > 0
+                           queuectl_queue_count(queue, "inFlight") > 0
                            ? " --state inFlight" : "");
         queuectl_out_between(stdout, "", queuectl_buf_span(&line), "\n\n");
         queuectl_buf_free(&line);
@@ -293,51 +284,42 @@ queuectl_show_messages(queuectl_t *q, const queuectl_status_t *status)
 void
 queuectl_queue_show(queuectl_t *q, queuectl_span_t span)
 {
-    long                code = 0;
-    cJSON              *subscription = NULL;
-    queuectl_table_t    t;
-    queuectl_status_t   status;
+    cJSON             *queue, *subscription = NULL;
+    queuectl_table_t   t;
 
     if (q->json) {
         queuectl_out_json(span);
         return;
     }
 
-    queuectl_status_init(&status, span);
+    queue = cJSON_ParseWithLength(span.data, span.len);
     queuectl_table_init(&t, NULL, 2);
     t.label_width = QUEUECTL_SHOW_LABEL;
 
-    queuectl_table_member(&t, "Name", status.queue, "name");
+    queuectl_table_member(&t, "Name", queue, "name");
 
-    if (cJSON_IsObject(status.counts)
-        || cJSON_IsObject(cJSON_GetObjectItem(status.queue, "retryPolicy")))
-    {
+    if (cJSON_IsObject(cJSON_GetObjectItem(queue, "counts"))) {
+
+        /* as in the list of queues */
+
         subscription = queuectl_subscription_of(q,
-                                         queuectl_shown(status.queue, "name"));
-        status.subscription = subscription;
+                                                queuectl_shown(queue, "name"));
+        cJSON_AddItemReferenceToObject(queue, "subscription", subscription);
 
-        curl_easy_getinfo(q->curl, CURLINFO_RESPONSE_CODE, &code);
-        status.knows_subscription = (code == 200);
-    }
-
-    if (cJSON_IsObject(status.counts)) {
-        queuectl_trend_read(q, &status);
-        queuectl_expiry_read(q, &status);
-
-        queuectl_table_problems(q, &t, &status);
+        queuectl_table_advice(q, &t, queue);
         queuectl_table_end(q, &t);
         putchar('\n');
 
-        queuectl_show_backlog(&t, &status);
+        queuectl_show_backlog(&t, queue);
         queuectl_table_end(q, &t);
         putchar('\n');
 
-        queuectl_show_messages(q, &status);
+        queuectl_show_messages(q, queue);
     }
 
-    queuectl_show_settings(q, &t, &status);
+    queuectl_show_settings(q, &t, queue);
     queuectl_table_end(q, &t);
 
     cJSON_Delete(subscription);
-    cJSON_Delete(status.queue);
+    cJSON_Delete(queue);
 }

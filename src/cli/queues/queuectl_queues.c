@@ -63,7 +63,7 @@ static const queuectl_flag_t  queuectl_queues_list_flags[] = {
     { "prefix", 0, QUEUECTL_TEXT, "PREFIX", "Filter by name prefix" },
     QUEUECTL_FLAG_NAMES,
     { "counts", 0, QUEUECTL_SWITCH, NULL,
-      "Include message counts" },
+      "Show both the settings and the message counts" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -93,6 +93,7 @@ const queuectl_command_t  queuectl_queues_commands[] = {
     { "queues", "list", "", 0, 0, QUEUECTL_API,
       "List queues, those with problems first",
       "STATUS names each problem, and queues get shows its cause and fix.\n"
+      "A terminal gets the message counts, and a pipe gets the settings.\n"
       "--json and --names keep the order by name.\n"
       "With --counts, RETRYING is the part of IN FLIGHT that waits for a\n"
       "retry, or - if the server does not report it.\n"
@@ -104,10 +105,8 @@ const queuectl_command_t  queuectl_queues_commands[] = {
       "QUEUE is a queue name or id. Each problem comes with the commands that\n"
       "help. The backlog is the visible and in-flight messages. Its forecast\n"
       "comes from the history, which has a point per minute.\n\n"
-      "Jobs are failing if any waits for a retry, or if a tenth of the recent\n"
-      "attempts failed. A backlog is growing if it gained 5 messages in 5\n"
-      "minutes and its oldest message is a minute old. It is old after 15\n"
-      "minutes.\n",
+      "The server finds the problems. \"Not checked\" means that it is older\n"
+      "than 0.6.0.\n",
       NULL, queuectl_queues_get },
 
     { "queues", "history", "QUEUE", 1, 1, QUEUECTL_API,

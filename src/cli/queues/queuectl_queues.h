@@ -65,6 +65,10 @@ queuectl_exit_e queuectl_queues_call(queuectl_t *q, const char *method,
 int queuectl_queue_try_get(queuectl_t *q, const char *name,
     queuectl_answer_t *a);
 
+/* the same, parsed: NULL after a failure; the caller deletes it */
+
+cJSON *queuectl_queue_read(queuectl_t *q, const char *name);
+
 /* as JSON or as text; a queue with counts also gets its health and messages */
 
 void queuectl_queue_show(queuectl_t *q, queuectl_span_t queue);
@@ -93,7 +97,7 @@ void queuectl_queue_name_learn(queuectl_t *q, const cJSON *queue);
 void queuectl_dead_letters_note(queuectl_t *q, const char *name);
 
 /* NULL if there is none, or the key may not read it; the caller deletes it */
-cJSON *queuectl_dead_letter_queue(queuectl_t *q, queuectl_span_t queue);
+cJSON *queuectl_dead_letter_queue(queuectl_t *q, const cJSON *queue);
 
 /* adds the count and expiry in a dead-letter queue; 0 if it is empty or NULL */
 int queuectl_dead_letters_summary(const cJSON *dead, queuectl_buf_t *text);
@@ -115,9 +119,6 @@ void queuectl_warn_subscription_change(queuectl_t *q, const char *id);
 
 /* a row with the flags whose changes a reload undoes */
 void queuectl_table_declared(queuectl_table_t *t, const cJSON *queue);
-
-/* queuectl_stopped.c */
-int queuectl_queue_at_in_flight_limit(queuectl_span_t queue);
 
 /* reports if the first argument's queue is paused, or at a limit */
 void queuectl_stopped_note(queuectl_t *q, int check_limit);

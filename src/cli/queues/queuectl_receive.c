@@ -179,8 +179,6 @@ queuectl_receive_drain(queuectl_t *q)
 }
 
 
-/* a key that may not read the queue does without */
-
 static queuectl_exit_e
 queuectl_receive_all(queuectl_t *q, queuectl_receive_t *re)
 {

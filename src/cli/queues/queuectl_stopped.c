@@ -6,36 +6,18 @@
 #include "queuectl_queues.h"
 
 
-#define QUEUECTL_IN_FLIGHT_STANDARD  120000
-#define QUEUECTL_IN_FLIGHT_FIFO      20000
-
-/* this many waiting retries do not count toward the limit */
-#define QUEUECTL_EXEMPT_RETRIES      1000000
-
-
-int
+static int
 queuectl_queue_at_in_flight_limit(queuectl_span_t queue)
 {
-    long long        in_flight, retrying;
-    queuectl_span_t  counts = queuectl_json_get(queue, "counts");
+    queuectl_span_t  problem = { 0 };
 
-    if (!queuectl_json_member_number(counts, "inFlight", &in_flight)) {
-        return 0;
+    while (queuectl_json_next(queuectl_json_get(queue, "problems"), &problem)) {
+        if (queuectl_json_member_is(problem, "code", "in_flight_limit")) {
+            return 1;
+        }
     }
 
-    if (!queuectl_json_member_number(counts, "retrying", &retrying)
-        || retrying < 0)
-    {
-        retrying = 0;
-
-    } else if (retrying > QUEUECTL_EXEMPT_RETRIES) {
-        retrying = QUEUECTL_EXEMPT_RETRIES;
-    }
-
-    return in_flight >= retrying
-                        + (queuectl_json_member_is(queue, "kind", "fifo")
-                           ? QUEUECTL_IN_FLIGHT_FIFO
-                           : QUEUECTL_IN_FLIGHT_STANDARD);
+    return 0;
 }
 
 
@@ -54,7 +36,7 @@ queuectl_stopped_note(queuectl_t *q, int check_limit)
 
         if (check_limit && queuectl_queue_at_in_flight_limit(a.json)) {
             queuectl_note(q, "queue %s is at its in-flight limit; see: "
-                             "queuectl peek %s --state inFlight", name, name);
+                             "queuectl peek %s --state running", name, name);
         }
 
         if (check_limit && queuectl_json_member_true(a.json, "rateLimited")) {

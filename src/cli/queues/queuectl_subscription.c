@@ -196,7 +196,8 @@ queuectl_subscription_show(queuectl_t *q, queuectl_span_t span, int secret)
         queuectl_table_member(&t, "Paused by", status, "pausedBy");
     }
 
-    queuectl_table_health(&t, status);
+    queuectl_table_member(&t, "Health", status, "health");
+    queuectl_table_deliveries(&t, status);
 
     if (cJSON_HasObjectItem(status, "failingSince")) {
         queuectl_table_member(&t, "Failing since", status, "failingSince");

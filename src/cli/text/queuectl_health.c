@@ -3,11 +3,9 @@
 
 #include "queuectl_out.h"
 
-#include <string.h>
-
 
 void
-queuectl_table_health(queuectl_table_t *t, const cJSON *status)
+queuectl_table_deliveries(queuectl_table_t *t, const cJSON *status)
 {
     const cJSON  *error;
 
@@ -17,7 +15,6 @@ queuectl_table_health(queuectl_table_t *t, const cJSON *status)
 
     error = cJSON_GetObjectItemCaseSensitive(status, "lastError");
 
-    queuectl_table_member(t, "Health", status, "health");
     queuectl_table_member(t, "Last success", status, "lastSuccessAt");
 
     if (cJSON_HasObjectItem(status, "nextAttemptAt")) {
@@ -30,32 +27,4 @@ queuectl_table_health(queuectl_table_t *t, const cJSON *status)
                                   queuectl_shown(error, "class"),
                                   queuectl_shown(error, "message"));
     }
-}
-
-
-void
-queuectl_buf_health(queuectl_buf_t *b, const cJSON *status)
-{
-    const char  *health = queuectl_shown(status, "health");
-
-    queuectl_buf_text(b, health);
-
-    if (strcmp(health, "failing") == 0) {
-        queuectl_buf_error_class(b, status);
-    }
-}
-
-
-void
-queuectl_buf_error_class(queuectl_buf_t *b, const cJSON *status)
-{
-    const cJSON  *error = cJSON_GetObjectItemCaseSensitive(status, "lastError");
-
-    queuectl_buf_print(b, " (%s", queuectl_shown(error, "class"));
-
-    if (queuectl_shown_number(error, "status") > 0) {
-        queuectl_buf_print(b, " %lld", queuectl_shown_number(error, "status"));
-    }
-
-    queuectl_buf_text(b, ")");
 }

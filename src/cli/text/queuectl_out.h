@@ -112,14 +112,9 @@ void queuectl_table_hide_unused(queuectl_table_t *t, const char **headings,
 int queuectl_table_end(queuectl_t *q, queuectl_table_t *t);
 
 
-/* queuectl_health.c: a push status as rows, or as "failing (http 500)" */
+/* queuectl_health.c: rows with the last success and error of a push status */
 
-void queuectl_table_health(queuectl_table_t *t, const cJSON *status);
-void queuectl_buf_health(queuectl_buf_t *b, const cJSON *status);
-
-/* only the " (http 500)" */
-
-void queuectl_buf_error_class(queuectl_buf_t *b, const cJSON *status);
+void queuectl_table_deliveries(queuectl_table_t *t, const cJSON *status);
 
 
 /* queuectl_progress.c: a bar on a terminal; done of total, 0: not known */

@@ -58,12 +58,12 @@ const queuectl_command_t  queuectl_subs_commands[] = {
       queuectl_subs_create_flags, queuectl_subs_subscribe },
 
     { "subs", "list", "", 0, 0, QUEUECTL_API,
-      "List the subscriptions of all topics",
+      "List the subscriptions of all topics, those with problems first",
       "The list is limited to resources that the key may list.\n",
       queuectl_names_flags, queuectl_topics_list },
 
     { "subs", "get", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
-      "Show a subscription", NULL, NULL, queuectl_topics_get },
+      "Show a subscription and its problems", NULL, NULL, queuectl_topics_get },
 
     { "subs", "update", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
       "Change a subscription's settings",

@@ -8,6 +8,7 @@
 #include "../core/queuectl.h"
 #include "../core/queuectl_http.h"
 #include "../text/queuectl_out.h"
+#include "../text/queuectl_problems.h"
 #include "../text/queuectl_text.h"
 
 
@@ -82,11 +83,14 @@ queuectl_exit_e queuectl_topics_labels(queuectl_t *q, queuectl_buf_t *body,
 
 /* queuectl_subs_status.c */
 
-/* push statuses by full subscription name; the caller deletes the object */
-cJSON *queuectl_subs_statuses(queuectl_t *q);
+/* adds "problems" and "pushStatus" to each subscription, by its full name */
+void queuectl_subs_statuses(queuectl_t *q, cJSON *subs);
 
-void queuectl_subs_status_show(queuectl_t *q, queuectl_table_t *t,
-    const char *name);
+/* without a retry or an error message; the caller frees the response */
+void queuectl_subs_counts(queuectl_t *q, const char *name,
+    queuectl_answer_t *a);
+
+void queuectl_subs_status_show(queuectl_t *q, queuectl_table_t *t, cJSON *sub);
 
 
 #endif /* QUEUECTL_TOPICS_H_INCLUDED_ */

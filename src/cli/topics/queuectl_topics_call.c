@@ -9,10 +9,8 @@
 
 
 typedef struct {
-    const queuectl_topics_kind_t  *kind;
-    queuectl_table_t               table;
-    size_t                         n;
-    cJSON                         *statuses;
+    size_t   n;
+    cJSON   *rows;                      /* by full name */
 } queuectl_topics_list_t;
 
 
@@ -65,8 +63,11 @@ queuectl_topics_shown(queuectl_t *q, const queuectl_topics_kind_t *kind,
     queuectl_table_init(&table, NULL, 2);
     kind->show(&table, item);
 
-    if (queuectl_topics_is_push(item)) {
-        queuectl_subs_status_show(q, &table, queuectl_shown(item, "name"));
+    if (queuectl_topics_is_push(item)
+        || (kind == &queuectl_topics_subs
+            && q->command->run == queuectl_topics_get))
+    {
+        queuectl_subs_status_show(q, &table, item);
     }
 
     queuectl_table_end(q, &table);
@@ -120,6 +121,29 @@ queuectl_topics_get(queuectl_t *q)
 }
 
 
+static void
+queuectl_topics_table(queuectl_t *q, const queuectl_topics_kind_t *kind,
+    cJSON *rows)
+{
+    const cJSON       *row;
+    queuectl_table_t   table;
+
+    if (kind == &queuectl_topics_subs) {
+        queuectl_subs_statuses(q, rows);
+        queuectl_problems_sort(rows);
+    }
+
+    queuectl_table_init(&table, kind->headings, kind->columns);
+
+    cJSON_ArrayForEach(row, rows) {
+        kind->row(&table, row);
+    }
+
+    queuectl_table_end(q, &table);
+    queuectl_problems_note(q, rows, kind->singular);
+}
+
+
 queuectl_exit_e
 queuectl_topics_list(queuectl_t *q)
 {
@@ -127,21 +151,21 @@ queuectl_topics_list(queuectl_t *q)
 
     queuectl_buf_t          path = { 0 };
     queuectl_exit_e         rc;
-    queuectl_topics_list_t  list = { .kind = kind };
+    queuectl_topics_list_t  list = { .rows = cJSON_CreateObject() };
 
     queuectl_topics_path(q, &path, kind->kind, NULL, "");
-    queuectl_table_init(&list.table, kind->headings, kind->columns);
 
     rc = queuectl_list_pages(q, QUEUECTL_LIST_OPTIONAL, &path, kind->kind,
                              queuectl_topics_item, &list);
 
-    if (!queuectl_table_end(q, &list.table)
-        && rc == QUEUECTL_OK && list.n == 0)
-    {
+    if (cJSON_GetArraySize(list.rows) > 0) {
+        queuectl_topics_table(q, kind, list.rows);
+
+    } else if (rc == QUEUECTL_OK && list.n == 0) {
         queuectl_note(q, "no %s in %s", kind->kind, q->project);
     }
 
-    cJSON_Delete(list.statuses);
+    cJSON_Delete(list.rows);
 
     return rc;
 }
@@ -166,16 +190,10 @@ queuectl_topics_item(queuectl_t *q, queuectl_span_t span, void *data)
     if (queuectl_given(q, "names")) {
         queuectl_out_safe(queuectl_topics_short(queuectl_shown(item, "name")));
 
-    } else {
-        if (list->statuses == NULL && queuectl_topics_is_push(item)) {
-            list->statuses = queuectl_subs_statuses(q);
-        }
-
-        cJSON_AddItemReferenceToObject(item, "pushStatus",
-            cJSON_GetObjectItemCaseSensitive(list->statuses,
-                                             queuectl_shown(item, "name")));
-
-        list->kind->row(&list->table, item);
+    } else if (cJSON_AddItemToObject(list->rows, queuectl_shown(item, "name"),
+                                     item))
+    {
+        return QUEUECTL_OK;
     }
 
     cJSON_Delete(item);

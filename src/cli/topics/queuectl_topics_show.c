@@ -139,8 +139,7 @@ queuectl_topics_topic_show(queuectl_table_t *t, const cJSON *topic)
 static void
 queuectl_topics_sub_row(queuectl_table_t *t, const cJSON *sub)
 {
-    const cJSON     *push, *dead;
-    queuectl_buf_t   health = { 0 };
+    const cJSON  *push, *dead;
 
     push = cJSON_GetObjectItemCaseSensitive(sub, "pushConfig");
     dead = cJSON_GetObjectItemCaseSensitive(sub, "deadLetterPolicy");
@@ -153,10 +152,7 @@ queuectl_topics_sub_row(queuectl_table_t *t, const cJSON *sub)
         : cJSON_GetObjectItemCaseSensitive(push, "pushEndpoint") ? "push"
         : "pull");
 
-    queuectl_buf_health(&health, cJSON_GetObjectItem(sub, "pushStatus"));
-    queuectl_table_add(t, health.data);
-    queuectl_buf_free(&health);
-
+    queuectl_table_status(t, sub, "healthy");
     queuectl_table_seconds(t, queuectl_shown_number(sub, "ackDeadlineSeconds"));
     queuectl_topics_duration(t, sub, "messageRetentionDuration");
     queuectl_table_add(t, queuectl_topics_text(dead, "deadLetterTopic"));
