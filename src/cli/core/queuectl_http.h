@@ -75,6 +75,17 @@ void queuectl_range_restate(queuectl_t *q, queuectl_buf_t *message);
 int queuectl_http_blamed(queuectl_answer_t *a, queuectl_buf_t *field);
 
 
+/* queuectl_retention.c: "current" has the first argument's "counts" */
+
+#define QUEUECTL_RETENTION_HELP                                               \
+    "A shorter --retention applies to stored messages immediately. If the\n"  \
+    "oldest would expire, the command warns. On a terminal, it also asks\n"   \
+    "for confirmation unless you pass --yes.\n\n"
+
+queuectl_exit_e queuectl_retention_confirm(queuectl_t *q,
+    const queuectl_answer_t *current);
+
+
 /* queuectl_path.c: /v1/organizations/ORG/projects/PROJECT and what follows */
 
 void queuectl_path(queuectl_t *q, queuectl_buf_t *path, const char *kind,

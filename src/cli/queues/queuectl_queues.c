@@ -56,6 +56,7 @@ static const queuectl_flag_t  queuectl_queues_update_flags[] = {
     QUEUECTL_QUEUES_FLAGS,
     { "no-dead-letter-queue", 0, QUEUECTL_SWITCH, NULL,
       "Disable dead-lettering" },
+    QUEUECTL_FLAG_YES,
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -120,6 +121,7 @@ const queuectl_command_t  queuectl_queues_commands[] = {
     { "queues", "update", "QUEUE", 1, 1, QUEUECTL_API,
       "Change a queue's settings",
       "Unspecified settings keep their current values.\n\n"
+      QUEUECTL_RETENTION_HELP
       "  queuectl queues update orders --retention 7d --receive-wait 20s\n",
       queuectl_queues_update_flags, queuectl_queues_update },
 
@@ -323,7 +325,10 @@ queuectl_queues_update(queuectl_t *q)
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
-        queuectl_warn_queue_update(q);
+        rc = queuectl_warn_queue_update(q);
+    }
+
+    if (rc == QUEUECTL_OK) {
         rc = queuectl_queues_request(q, "PATCH", q->arguments[0], "", &body);
     }
 

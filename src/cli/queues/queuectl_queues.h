@@ -112,10 +112,12 @@ int queuectl_redrive_explain(queuectl_t *q, long long unmoved);
 void queuectl_destination_warn(queuectl_t *q);
 
 /* queuectl_warnings.c: about the first argument's queue, or a subscription */
-void queuectl_warn_queue_update(queuectl_t *q);
 void queuectl_warn_queue_delete(queuectl_t *q);
 void queuectl_warn_subscription_create(queuectl_t *q);
 void queuectl_warn_subscription_change(queuectl_t *q, const char *id);
+
+/* fails if the user declines a shorter retention */
+queuectl_exit_e queuectl_warn_queue_update(queuectl_t *q);
 
 /* a row with the flags whose changes a reload undoes */
 void queuectl_table_declared(queuectl_table_t *t, const cJSON *queue);

@@ -71,11 +71,12 @@ queuectl_warn_undone(queuectl_t *q, queuectl_span_t fields,
 }
 
 
-void
+queuectl_exit_e
 queuectl_warn_queue_update(queuectl_t *q)
 {
     cJSON              *subscription = NULL;
     const char         *name = q->arguments[0];
+    queuectl_exit_e     rc = QUEUECTL_OK;
     queuectl_span_t     declared;
     queuectl_answer_t   a;
 
@@ -101,8 +102,14 @@ queuectl_warn_queue_update(queuectl_t *q)
         }
     }
 
+    if (queuectl_given(q, "retention")) {
+        rc = queuectl_retention_confirm(q, &a);
+    }
+
     cJSON_Delete(subscription);
     queuectl_http_free(&a);
+
+    return rc;
 }
 
 

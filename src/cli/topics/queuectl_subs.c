@@ -34,6 +34,7 @@ static const queuectl_flag_t  queuectl_subs_update_flags[] = {
     { "no-backoff", 0, QUEUECTL_SWITCH, NULL,
       "Redeliver failed messages immediately" },
     QUEUECTL_TOPICS_LABELS,
+    QUEUECTL_FLAG_YES,
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -58,7 +59,7 @@ const queuectl_command_t  queuectl_subs_commands[] = {
       queuectl_subs_create_flags, queuectl_subs_subscribe },
 
     { "subs", "list", "", 0, 0, QUEUECTL_API,
-      "List the subscriptions of all topics, those with problems first",
+      "List all topics' subscriptions, those with problems first",
       "The list is limited to resources that the key may list.\n",
       queuectl_names_flags, queuectl_topics_list },
 
@@ -68,6 +69,7 @@ const queuectl_command_t  queuectl_subs_commands[] = {
     { "subs", "update", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
       "Change a subscription's settings",
       "Unspecified settings keep their current values.\n\n"
+      QUEUECTL_RETENTION_HELP
       "  queuectl subs update billing --min-backoff 5s --max-backoff 5m\n",
       queuectl_subs_update_flags, queuectl_subs_update },
 
@@ -122,9 +124,25 @@ queuectl_subs_members(queuectl_t *q, queuectl_buf_t *body,
 
 
 static queuectl_exit_e
+queuectl_subs_changes(queuectl_t *q, queuectl_buf_t *body, queuectl_buf_t *mask)
+{
+    queuectl_exit_e    rc = queuectl_subs_settings(q, body, mask);
+    queuectl_answer_t  a;
+
+    if (rc == QUEUECTL_OK && queuectl_given(q, "retention")) {
+        queuectl_subs_counts(q, q->arguments[0], &a);
+        rc = queuectl_retention_confirm(q, &a);
+        queuectl_http_free(&a);
+    }
+
+    return rc;
+}
+
+
+static queuectl_exit_e
 queuectl_subs_update(queuectl_t *q)
 {
-    return queuectl_topics_update(q, queuectl_subs_settings);
+    return queuectl_topics_update(q, queuectl_subs_changes);
 }
 
 
