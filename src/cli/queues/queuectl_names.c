@@ -4,6 +4,8 @@
 #include "../text/queuectl_out.h"
 #include "queuectl_queues.h"
 
+#include <string.h>
+
 
 /* after this many lookups, listing the queues takes fewer requests */
 
@@ -90,4 +92,14 @@ queuectl_queue_name_learn(queuectl_t *q, const cJSON *queue)
                             name);
     cJSON_AddStringToObject(q->queue_names, queuectl_shown(queue, "queueId"),
                             name);
+}
+
+
+int
+queuectl_is_id(const char *text, const char *prefix)
+{
+    return strlen(text) == strlen(prefix) + sizeof("7m2k9x0q4r1s") - 1
+           ? strncmp(text, prefix, strlen(prefix)) == 0
+           : strlen(text) == 36
+             && strspn(text, "0123456789abcdefABCDEF-") == 36;
 }

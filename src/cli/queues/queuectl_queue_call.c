@@ -10,7 +10,7 @@ queuectl_queues_call(queuectl_t *q, const char *method, const char *name,
 {
     queuectl_request_t  r = {
         .method = method, .kind = "queues", .name = name, .path = rest,
-        .body = body, .once = (name == NULL)
+        .body = body
     };
 
     return queuectl_http_call(q, &r, a);

@@ -11,8 +11,7 @@
 static queuectl_exit_e queuectl_queues_create(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_get(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_request(queuectl_t *q,
-    const char *method, const char *name, const char *rest,
-    queuectl_buf_t *body);
+    const char *method, const char *rest);
 static queuectl_exit_e queuectl_queues_pause(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_resume(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_update(queuectl_t *q);
@@ -33,7 +32,7 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
 #define QUEUECTL_QUEUES_FLAGS                                                 \
     QUEUECTL_QUEUE_SETTINGS(queuectl_setting_flag)                            \
     { "dead-letter-queue", 0, QUEUECTL_TEXT, "QUEUE",                         \
-      "Destination for messages that keep failing" },                         \
+      "Queue for messages that keep failing; created if missing" },           \
     { "max-receive-count", 0, QUEUECTL_NUMBER, "N",                           \
       "Receives before dead-lettering, 1-1000" },                             \
     { "on-expiry", 0, QUEUECTL_TEXT, "ACTION",                                \
@@ -298,7 +297,7 @@ queuectl_queues_create(queuectl_t *q)
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_queues_request(q, "POST", NULL, "", &body);
+        rc = queuectl_queue_save(q, NULL, &body);
     }
 
     queuectl_buf_free(&body);
@@ -329,7 +328,7 @@ queuectl_queues_update(queuectl_t *q)
     }
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_queues_request(q, "PATCH", q->arguments[0], "", &body);
+        rc = queuectl_queue_save(q, q->arguments[0], &body);
     }
 
     queuectl_buf_free(&body);
@@ -341,32 +340,31 @@ queuectl_queues_update(queuectl_t *q)
 static queuectl_exit_e
 queuectl_queues_get(queuectl_t *q)
 {
-    return queuectl_queues_request(q, "GET", q->arguments[0], "", NULL);
+    return queuectl_queues_request(q, "GET", "");
 }
 
 
 static queuectl_exit_e
 queuectl_queues_pause(queuectl_t *q)
 {
-    return queuectl_queues_request(q, "POST", q->arguments[0], "/pause", NULL);
+    return queuectl_queues_request(q, "POST", "/pause");
 }
 
 
 static queuectl_exit_e
 queuectl_queues_resume(queuectl_t *q)
 {
-    return queuectl_queues_request(q, "POST", q->arguments[0], "/resume", NULL);
+    return queuectl_queues_request(q, "POST", "/resume");
 }
 
 
 static queuectl_exit_e
-queuectl_queues_request(queuectl_t *q, const char *method, const char *name,
-    const char *rest, queuectl_buf_t *body)
+queuectl_queues_request(queuectl_t *q, const char *method, const char *rest)
 {
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
 
-    rc = queuectl_queues_call(q, method, name, rest, body, &a);
+    rc = queuectl_queues_call(q, method, q->arguments[0], rest, NULL, &a);
 
     if (rc == QUEUECTL_OK) {
         queuectl_queue_show(q, a.json);

@@ -54,7 +54,7 @@
       "Show the headers and bodies of stored requests" }
 
 
-/* a call of one queue, or with a name of NULL of all; body of NULL: none */
+/* a request about one queue; the body can be NULL */
 
 queuectl_exit_e queuectl_queues_call(queuectl_t *q, const char *method,
     const char *name, const char *rest, queuectl_buf_t *body,
@@ -72,6 +72,11 @@ cJSON *queuectl_queue_read(queuectl_t *q, const char *name);
 /* as JSON or as text; a queue with counts also gets its health and messages */
 
 void queuectl_queue_show(queuectl_t *q, queuectl_span_t queue);
+
+/* updates the queue, or creates one if the name is NULL, and shows it */
+
+queuectl_exit_e queuectl_queue_save(queuectl_t *q, const char *name,
+    queuectl_buf_t *body);
 
 queuectl_exit_e queuectl_queues_list(queuectl_t *q);
 queuectl_exit_e queuectl_queues_history(queuectl_t *q);
@@ -92,6 +97,9 @@ long long queuectl_queue_number(queuectl_t *q, int counts, const char *name);
 /* returns the id if the queue was deleted or the key may not read it */
 const char *queuectl_queue_name(queuectl_t *q, const char *id);
 void queuectl_queue_name_learn(queuectl_t *q, const cJSON *queue);
+
+/* whether it is a UUID, or a short id with this prefix */
+int queuectl_is_id(const char *text, const char *prefix);
 
 /* queuectl_dead_letters.c: for the queue with this name or id */
 void queuectl_dead_letters_note(queuectl_t *q, const char *name);

@@ -6,8 +6,6 @@
 #include "queuectl_queues.h"
 #include "queuectl_subscriptions.h"
 
-#include <string.h>
-
 
 static queuectl_exit_e queuectl_subscription_item(queuectl_t *q,
     queuectl_span_t item, void *data);
@@ -108,16 +106,6 @@ queuectl_subscription_of(queuectl_t *q, const char *queue)
 }
 
 
-static int
-queuectl_is_subscription_id(const char *text)
-{
-    return strlen(text) == sizeof("qsb_7m2k9x0q4r1s") - 1
-           ? strncmp(text, "qsb_", 4) == 0
-           : strlen(text) == 36
-             && strspn(text, "0123456789abcdefABCDEF-") == 36;
-}
-
-
 queuectl_exit_e
 queuectl_subscription_id(queuectl_t *q, queuectl_buf_t *id)
 {
@@ -125,7 +113,7 @@ queuectl_subscription_id(queuectl_t *q, queuectl_buf_t *id)
     const char       *argument = q->arguments[0];
     queuectl_exit_e   rc;
 
-    if (queuectl_is_subscription_id(argument)) {
+    if (queuectl_is_id(argument, "qsb_")) {
         queuectl_buf_text(id, argument);
         return QUEUECTL_OK;
     }
