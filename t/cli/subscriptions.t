@@ -281,6 +281,11 @@ for ([qw/create imported --url/, $url], ['rotate-secret', $id]) {
          qr/^Standard Webhooks +\Q$existing\E$/m, "$_->[0] imports a secret");
 }
 
+$c->ok(qw/subscriptions rotate-secret --padded-secret --secret-file/, "$dir/padded", $id);
+like(slurp("$dir/padded"), qr{^whsec_[A-Za-z0-9+/]{43}=\n\z}, '--padded-secret');
+unlike(slurp("$dir/secret"), qr/=/, 'is not the default');
+is($c->run(qw/subscriptions rotate-secret --padded-secret/, $id)->{status}, 2, 'and needs a file');
+
 for ('', "$existing\n$existing\n") {
     spurt("$dir/existing", $_);
     $r = $c->run(qw/subscriptions rotate-secret/, $id, '--signing-secret-file',

@@ -57,7 +57,9 @@ static queuectl_exit_e queuectl_subscriptions_secret(queuectl_t *q,
     { "signing-secret-file", 0, QUEUECTL_TEXT, "FILE",                        \
       "Use the existing whsec_ secret in this file (- for stdin)" },          \
     { "secret-file", 0, QUEUECTL_TEXT, "FILE",                                \
-      "Write the secret to this new file instead of printing it" }
+      "Write the secret to this new file instead of printing it" },           \
+    { "padded-secret", 0, QUEUECTL_SWITCH, NULL,                              \
+      "With --secret-file: the form for Standard Webhooks libraries" }
 
 static const queuectl_flag_t  queuectl_subscriptions_create_flags[] = {
     QUEUECTL_SUBSCRIPTIONS_SETTINGS,
@@ -285,6 +287,10 @@ queuectl_subscriptions_secret(queuectl_t *q, const char *name,
         return queuectl_usage(q, "--json and --secret-file cannot be combined");
     }
 
+    if (file == NULL && queuectl_given(q, "padded-secret")) {
+        return queuectl_usage(q, "--padded-secret requires --secret-file");
+    }
+
     if (file && queuectl_secret_open(file, &fd) != QUEUECTL_OK) {
         return QUEUECTL_FAILED;
     }
@@ -293,6 +299,19 @@ queuectl_subscriptions_secret(queuectl_t *q, const char *name,
     known = rc == QUEUECTL_OK
             && queuectl_json_member_text(a.json, "signingSecret", &secret)
             && secret.len;
+
+    if (known && queuectl_given(q, "padded-secret")) {
+        queuectl_buf_clear(&secret);
+
+        /* 0.1.0 lacks the field, and all its secrets need one "=" */
+
+        if (!queuectl_json_member_text(a.json, "standardWebhooksSecret",
+                                       &secret))
+        {
+            queuectl_json_member_text(a.json, "signingSecret", &secret);
+            queuectl_buf_text(&secret, "=");
+        }
+    }
 
     written = QUEUECTL_OK;
 
