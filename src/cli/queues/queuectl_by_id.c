@@ -40,7 +40,7 @@ queuectl_by_id_failed(queuectl_t *q, queuectl_by_id_t *action,
         rc = QUEUECTL_NOT_FOUND;
 
     } else if (strcmp(code, "message_not_visible") == 0) {
-        queuectl_error("message %s is in flight or delayed; retry when it is "
+        queuectl_error("message %s is in flight or delayed; move it when it is "
                        "visible. If it waits for a retry, use: queuectl "
                        "messages run-now %s %s", id, q->arguments[0], id);
 

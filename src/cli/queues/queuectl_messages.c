@@ -34,6 +34,7 @@
 static queuectl_exit_e queuectl_messages_get(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_delete(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_retry(queuectl_t *q);
+static queuectl_exit_e queuectl_messages_replay(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_run_now(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_check_ids(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_call(queuectl_t *q,
@@ -67,6 +68,13 @@ static const queuectl_flag_t  queuectl_messages_retry_flags[] = {
     QUEUECTL_MESSAGES_SELECTION(QUEUECTL_MESSAGES_ALL_STATES),
     { "destination", 0, QUEUECTL_TEXT, "QUEUE",
       "Move messages to this queue instead of their source queues" },
+    { NULL, 0, 0, NULL, NULL }
+};
+
+static const queuectl_flag_t  queuectl_messages_replay_flags[] = {
+    QUEUECTL_MESSAGES_SELECTION(QUEUECTL_MESSAGES_ALL_STATES),
+    { "destination", 0, QUEUECTL_TEXT, "QUEUE",
+      "Move messages to this queue (required)" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -127,17 +135,24 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "are hidden, except with --json.\n",
       queuectl_messages_get_flags, queuectl_messages_get },
 
-    { "messages", "retry", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
-      "Retry selected dead letters, or replay an archive's messages",
+    { "messages", "redrive", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
+      "Move selected dead letters back to their source queues",
       "QUEUE is the dead-letter queue. Select messages by id or with filters.\n"
-      "Messages that fail again during the run stay in QUEUE. To retry all\n"
+      "Messages that fail again during the run stay in QUEUE. To redrive all\n"
       "messages, use queuectl queues redrive. For messages that wait for a\n"
       "retry, use queuectl messages run-now.\n\n"
-      "If QUEUE is an archive, pass --destination. The replay moves the\n"
-      "messages out of the archive.\n\n"
-      "  queuectl messages retry orders-dead --reason 'worker: timeout'\n"
-      "  queuectl messages retry orders-dead --match A-1042 --since 2h\n"
-      "  queuectl messages retry archive --since 2h --destination inbox\n",
+      "  queuectl messages redrive orders-dead --reason 'worker: timeout'\n"
+      "  queuectl messages redrive orders-dead --match A-1042 --since 2h\n",
+      queuectl_messages_retry_flags, queuectl_messages_retry },
+
+    { "messages", "replay", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
+      "Move selected messages from an archive to a queue",
+      "QUEUE is the archive. Select messages by id or with filters.\n\n"
+      "  queuectl messages replay archive --since 2h --destination inbox\n",
+      queuectl_messages_replay_flags, queuectl_messages_replay },
+
+    { "messages", "retry", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
+      "Another name for messages redrive", NULL,
       queuectl_messages_retry_flags, queuectl_messages_retry },
 
     { "messages", "run-now", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
@@ -274,6 +289,15 @@ queuectl_messages_retry(queuectl_t *q)
     rc = queuectl_messages_check_ids(q);
 
     return rc ? rc : queuectl_by_id(q, "/redrive", "moved");
+}
+
+
+static queuectl_exit_e
+queuectl_messages_replay(queuectl_t *q)
+{
+    return queuectl_given(q, "destination")
+           ? queuectl_messages_retry(q)
+           : queuectl_usage(q, "--destination QUEUE is required");
 }
 
 
