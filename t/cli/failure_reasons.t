@@ -23,7 +23,7 @@ is($cli->run('dead-letter', $released, '--reason', "\xff")->{status}, 2,
    'a reason that is not UTF-8');
 
 $cli->ok('dead-letter', $long, '--reason', 'x' x 100_000);
-$cli->ok('change-visibility', $released, qw/-t 0 --reason/, 'card "declined"');
+$cli->ok('change-visibility', $released, '--reason', 'card "declined"');
 $cli->ok('dead-letter', $unexplained);
 $cli->ok({ stdin => join "\n", @others }, qw/dead-letter - --reason 100%s/);
 is($queue->counts, '0 0 0', 'all messages left');

@@ -26,7 +26,7 @@ static queuectl_exit_e queuectl_receipts_ack(queuectl_t *q);
 static queuectl_exit_e queuectl_receipts_visibility(queuectl_t *q);
 static queuectl_exit_e queuectl_receipts_dead_letter(queuectl_t *q);
 static queuectl_exit_e queuectl_receipts_entries(queuectl_t *q,
-    const char *path);
+    const char *path, long long seconds);
 static queuectl_exit_e queuectl_receipts_all(queuectl_t *q, const char *path,
     const char *entry);
 static size_t queuectl_receipts_write(void *data, size_t from, size_t most,
@@ -37,7 +37,7 @@ static void queuectl_receipts_result(void *data, size_t i,
 
 static const queuectl_flag_t  queuectl_receipts_visibility_flags[] = {
     { "visibility-timeout", 't', QUEUECTL_SECONDS, "TIME",
-      "New timeout from now, 0-12h; 0 releases the message (required)" },
+      "New timeout from now, 0-12h; 0 releases the message" },
     QUEUECTL_REASON_FLAG,
     { "not-attempted", 0, QUEUECTL_SWITCH, NULL,
       "End the delivery without using an attempt" },
@@ -63,8 +63,10 @@ const queuectl_command_t  queuectl_receipts_commands[] = {
 
     { NULL, "change-visibility", "HANDLE...", 1, -1, QUEUECTL_ENDPOINT,
       "Extend or release in-flight messages",
+      "With --reason or --not-attempted, --visibility-timeout defaults to 0.\n"
+      "Otherwise it is required.\n\n"
       "  queuectl change-visibility AQAAAH8... --visibility-timeout 5m\n"
-      "  queuectl change-visibility AQAAAH8... --visibility-timeout 0\n"
+      "  queuectl change-visibility AQAAAH8... --reason 'card declined'\n"
       "  queuectl change-visibility AQAAAH8... -t 10m --not-attempted\n",
       queuectl_receipts_visibility_flags, queuectl_receipts_visibility },
 
@@ -97,8 +99,11 @@ queuectl_receipts_ack(queuectl_t *q)
 static queuectl_exit_e
 queuectl_receipts_visibility(queuectl_t *q)
 {
-    if (!queuectl_given(q, "visibility-timeout")) {
-        return queuectl_usage(q, "--visibility-timeout TIME is required");
+    if (!queuectl_given(q, "visibility-timeout") && !queuectl_given(q, "reason")
+        && !queuectl_given(q, "not-attempted"))
+    {
+        return queuectl_usage(q, "--visibility-timeout TIME is required "
+                                 "without --reason or --not-attempted");
     }
 
     if (queuectl_given(q, "not-attempted") && queuectl_given(q, "reason")) {
@@ -106,28 +111,29 @@ queuectl_receipts_visibility(queuectl_t *q)
                                  "combined");
     }
 
-    return queuectl_receipts_entries(q, "/v1/receipts/visibility");
+    /* 0.5.0 requires the timeout */
+
+    return queuectl_receipts_entries(q, "/v1/receipts/visibility",
+                                  queuectl_number(q, "visibility-timeout", 0));
 }
 
 
 static queuectl_exit_e
 queuectl_receipts_dead_letter(queuectl_t *q)
 {
-    return queuectl_receipts_entries(q, "/v1/receipts/dead-letter");
+    return queuectl_receipts_entries(q, "/v1/receipts/dead-letter", -1);
 }
 
 
-/* Sends an entry per handle, with the fields that the flags give. */
+/* Sends an entry per handle, with the flags' fields and any timeout but -1. */
 
 static queuectl_exit_e
-queuectl_receipts_entries(queuectl_t *q, const char *path)
+queuectl_receipts_entries(queuectl_t *q, const char *path, long long seconds)
 {
-    long long         seconds;
     const char       *reason;
     queuectl_buf_t    entry = { 0 };
     queuectl_exit_e   rc;
 
-    seconds = queuectl_number(q, "visibility-timeout", -1);
     reason = queuectl_text(q, "reason");
 
     queuectl_buf_text(&entry, "{");
