@@ -155,7 +155,7 @@ $c->ok(qw/receive q/);
 is(@{ $c->ok(qw/peek q --state inFlight --json/)->{json} }, 1,
    'peek: in flight');
 is($q->counts, '12 1 0', 'nothing was received');
-like($c->ok(qw/peek q --state delayed/)->{err}, qr/no messages/, 'peek: none');
+like($c->ok(qw/peek q --state delayed/)->{err}, qr/no delayed messages, but 12 visible, 1 running/, 'peek: none');
 is($c->run(qw/peek q --state odd/)->{status}, 2, 'peek: no such state');
 
 # FIFO: the group and the sequence

@@ -117,7 +117,7 @@ queuectl_peek(queuectl_t *q)
     rc = rc ? rc : queuectl_scan_state(q, &scan, state);
 
     if (rc == QUEUECTL_OK && scan.matched == 0) {
-        queuectl_peek_nothing(q);
+        queuectl_peek_nothing(q, state->name);
     }
 
     queuectl_message_list_end(q);

@@ -3,6 +3,7 @@
 
 #include "../text/queuectl_out.h"
 #include "../text/queuectl_json.h"
+#include "queuectl_status.h"
 #include "queuectl_triage.h"
 
 #include <string.h>
@@ -156,24 +157,45 @@ queuectl_message_list_end(queuectl_t *q)
 
 
 void
-queuectl_peek_nothing(queuectl_t *q)
+queuectl_peek_nothing(queuectl_t *q, const char *state)
 {
-    long long  in_flight = 0;
+    cJSON           *queue;
+    size_t           i;
+    long long        count;
+    const char      *first = NULL;
+    queuectl_buf_t   others = { 0 };
 
-    if (!q->quiet && !q->json && !queuectl_given(q, "state")) {
-        in_flight = queuectl_queue_number(q, 1, "inFlight");
+    static const char *const  states[] = {
+        "visible", "running", "retrying", "delayed", NULL
+    };
+
+    queue = q->quiet ? NULL : queuectl_queue_read(q, q->arguments[0]);
+
+    for (i = 0; states[i]; i++) {
+        count = queuectl_queue_count(queue, states[i]);
+
+        if (count > 0 && strcmp(states[i], state) != 0) {
+            queuectl_buf_print(&others, "%s%lld %s", first ? ", " : "", count,
+                               states[i]);
+            first = first ? first : states[i];
+        }
     }
 
-    if (in_flight > 0) {
-        queuectl_note(q, "no visible messages, but %lld running or retrying; "
-                         "see: queuectl peek %s --state inFlight", in_flight,
-                      q->arguments[0]);
+    if (first) {
+        queuectl_note(q, "no %s messages, but %s; see: queuectl peek %s "
+                         "--state %s", state, others.data, q->arguments[0],
+                      first);
+
+    } else if (queue) {
+        queuectl_note(q, "no messages");
 
     } else {
-        queuectl_note(q, "no messages");
+        queuectl_note(q, "no %s messages", state);
     }
 
     queuectl_dead_letters_note(q, q->arguments[0]);
+    queuectl_buf_free(&others);
+    cJSON_Delete(queue);
 }
 
 

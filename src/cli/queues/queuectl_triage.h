@@ -80,7 +80,7 @@ queuectl_exit_e queuectl_message_list(queuectl_t *q, queuectl_span_t message);
 void queuectl_message_list_end(queuectl_t *q);
 
 /* says where the messages are if a peek found none */
-void queuectl_peek_nothing(queuectl_t *q);
+void queuectl_peek_nothing(queuectl_t *q, const char *state);
 
 /* Unlike a get, a page omits the state.  Adds it to a copy if it is needed. */
 queuectl_span_t queuectl_message_in_state(queuectl_span_t message,
