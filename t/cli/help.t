@@ -164,15 +164,22 @@ for my $command (@commands) {
 
 # a flag with a value takes the next word: it is no argument of the command
 
-my %taking = map { defined $_->[2] ? ($_->[1] => 1) : () }
-    map({ @$_ } values %flags), @global;
+for my $command ('send', 'receive', 'queues update', 'messages search') {
+    for my $flag (@{ $flags{$command} }, $command eq 'send' ? @global : ()) {
+        my ($letter, $name, $value) = @$flag;
 
-delete @taking{qw/endpoint project key key-file config cacert/};
+        next if $name =~ /^(?:endpoint|project|key|key-file|config|cacert)\z/;
 
-for my $flag (sort keys %taking) {
-    is(complete('send', "--$flag", 'value', 'ord'), 'orders',
-       "completion: --$flag takes a word");
+        is(complete(split(/ /, $command), $_, $value ? 'value' : (), 'ord'), 'orders',
+           "completion: $command $_ takes " . ($value ? 'a word' : 'none'))
+            for "--$name", $letter ? "-$letter" : ();
+    }
 }
+
+unlike(slurp("$top/docs/queuectl.bash"), qr/fair-groups/, 'a flag that the script does not name');
+is(complete(qw/queues create q --fair-groups/, ''), 'off on', 'has the values of its help');
+is(complete(qw/--end/), '--endpoint', 'a global flag before the command');
+is(complete(qw/typo --/), '', 'an unknown command has no flags');
 
 is(complete(qw/receive o/), 'orders other', 'completion: queues');
 is(complete(qw/queues get -q p/), 'payments', 'after a switch');
