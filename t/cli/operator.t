@@ -27,8 +27,7 @@ spurt($secret, "a-secret-of-the-sender\n");
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my %port = (3000 => $app->port, 8000 => free_port());
 
-# queuectl measures a trend up to nginx's time, if that is later than the last point.
-# Redis's clock is ahead, so that the duration of this file changes no rate.
+# Redis's clock stands still, so that the duration of this file changes no rate.
 
 my $server = NgxQueues::Server->new(
     redis => { clock => NgxQueues::Clock->new(stopped_at => time + 3600) },
@@ -110,14 +109,15 @@ subtest 'an outage of the inbox' => sub {
     my $list = run($start);
     my ($get) = $list->{err} =~ /needs attention.*: queuectl (.*)/;
 
-    like($list->{lines}[1], qr/^inbox +standard +Deliveries are failing \(http 503\) /, 'it is first');
+    like($list->{lines}[1], qr/^inbox +standard +Deliveries are failing  /, 'it is first');
+    like($list->{err}, qr/^queuectl: inbox: .*\b503\b/m, 'with the cause');
 
     my $shown = out($get);
 
     like($shown, qr/\AName\ +inbox\nHealth\ +Deliveries\ are\ failing\n.*\b503\b.*queues_push_target\ app
                     .*^Backlog\ +3\ messages.*^MESSAGE.*POST\ \/webhooks\/stripe\ +no\ +http\ 503
                     .*^Retention/msx, 'health, backlog, messages, settings');
-    like(err('peek inbox'), qr/but 3 running or retrying.*--state inFlight/, 'peek points to them');
+    like(err('peek inbox'), qr/but 3 retrying.*--state retrying/, 'peek points to them');
     like(out('subscriptions pause inbox'), qr/^Format +the original request.*^State +paused/ms,
          'a queue name stands for its subscription');
 
@@ -125,7 +125,7 @@ subtest 'an outage of the inbox' => sub {
 
     like(out($get), qr/does not retry until you resume\.\n +Paused \(subscription\)/, 'a pause stops the retries');
     run(out($get) =~ /To resume: queuectl (.*)/);
-    run($shown =~ /To retry now: queuectl (.*)/);
+    run($shown =~ /to run retries now: queuectl (.*)/);
     ok((wait_for { queue($server->client, 'inbox')->{totals}{acknowledged} == 3 }), 'the advice works');
     ok((wait_for { out($get) =~ /^Health +Healthy\n\nBacklog +none$/m }), 'it is healthy again');
     like(err('messages run-now inbox'), qr/0 messages due\n.*without waiting/, 'run-now also ends a backoff');
@@ -141,8 +141,8 @@ subtest 'retries that remain after an outage' => sub {
     $server->client->post('/pushed', 'succeeds');
     wait_for { listed('pushed') !~ /^Deliveries/ };
 
-    is(listed('pushed'), 'Retrying (1)', 'are no failing jobs');
-    like(out('queues get pushed'), qr/^Health +Retrying\n.*\n.*messages run-now pushed$/m, 'and can run now');
+    is(listed('pushed'), 'Retrying', 'are no failing jobs');
+    like(out('queues get pushed'), qr/^Health +Retrying\n(?: .*\n)+.*messages run-now pushed$/m, 'and can run now');
 };
 
 subtest 'stored requests' => sub {
@@ -206,7 +206,7 @@ subtest 'dead-letter actions on the source queue' => sub {
     $orders->dead_letter('broken', $orders->receive(maxMessages => 1));
 
     for my $line ('queues redrive orders', "messages retry orders $dead", "messages retry orders $live",
-                  'messages retry orders --match live', 'messages retry orders --match dead',
+                  'messages retry orders --match live', 'messages redrive orders --match dead',
                   "messages get orders $dead", "messages delete orders $dead --yes",
                   'messages reasons orders')
     {
@@ -214,9 +214,9 @@ subtest 'dead-letter actions on the source queue' => sub {
     }
 
     is(run('queues redrive orders')->{status}, 1, 'a redrive fails');
-    is(listed('orders-dead'), 'Dead letters (1)', 'the list');
+    is(listed('orders-dead'), 'Dead letters', 'the list');
 
-    run(out('queues get orders') =~ / Dead letters\n.*\n.*again: queuectl (.*)/);
+    run(out('queues get orders') =~ /^Dead letters .*\n.*redrive them: queuectl (.*)/m);
     is($orders->counts, '2 0 0', 'the advice of get works');
     like(err('queues redrive orders --destination plain'), qr/warning: this moves the live/, '--destination');
 };
@@ -252,20 +252,9 @@ subtest 'trends' => sub {
     like(listed('signed'), qr/^Old backlog/, 'unlike another queue');
 };
 
-subtest "a point's age counts up to nginx's time" => sub {
-    my $behind = NgxQueues::Server->new(
-        redis => { clock => NgxQueues::Clock->new(stopped_at => time - 3600) });
-    my $queue = NgxQueues::Queue->new($behind, project => 'acme/shop');
-
-    for (1 .. 2) {
-        $queue->send(('job') x 10);
-        next_minute($behind, $queue);
-    }
-
-    like(NgxQueues::Cli->new(server => $behind, project => 'acme/shop')
-             ->run(qw/queues get/, $queue->name)->{out},
-         qr/^Backlog +20 messages, no recent history/m, 'old points give no trend');
-    $behind->finish;
+subtest 'a replay' => sub {
+    like(err('messages replay archive --match paid'), qr/--destination QUEUE is required/, 'needs a queue');
+    like(err('messages replay archive --match paid --destination plain'), qr/2 of 2 messages moved/, 'moves them');
 };
 
 subtest 'expired messages' => sub {

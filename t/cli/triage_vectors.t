@@ -69,6 +69,14 @@ for my $case (@{ $vectors->{reasons} }) {
               [id(1)], 'which selects the message');
 }
 
+for my $case (@{ $vectors->{messages} }) {
+    serve($case->{message});
+
+    my ($group) = @{ $cli->ok(qw/messages reasons q --json -s/, $case->{state})->{json} };
+
+    is($group->{reason}, $case->{group}, "group of $case->{name}");
+}
+
 serve(dead_letter(1, 'slow 1', '12'), dead_letter(2, 'slow 22', '10'),
       dead_letter(3, 'down', '11'), dead_letter(4, 'slow 3', '11'),
       { messageId => id(5), body => 'x', sentAt => '2026-01-02T09:00:00Z' });
