@@ -324,6 +324,17 @@ $r = $c->run({ env => \%env, stdin => "a\nb\n" }, qw/send q --lines --retries 1/
 is($r->{status}, 5, 'lines without an answer: 5');
 like($r->{err}, qr/lines 1 to 2 may or may not have been stored/, 'nobody knows');
 
+# A node of 0.5.0 rejects state=running in the middle of a scan.
+
+my ($seen, $unseen) = map { qq({"messageId":"$_","body":"$_"}) } qw/seen unseen/;
+
+$e->on('*', { body => qq({"messages":[$seen],"nextPageToken":"next"}) }, { status => 400, body => '{}' },
+       { body => qq({"messages":[$seen,{"body":"retry","nextAttemptAt":"x"},$unseen]}) });
+$r = $c->ok({ env => \%env }, qw/peek q --state running --raw --verbose/);
+is($r->{out}, "seen\nunseen\n", 'each running job is printed once');
+is(join(' ', $r->{err} =~ /state=(\S+)/g), 'running running&pageToken=next inFlight',
+   'after the scan has started again');
+
 # A queue at its in-flight limit, without the time that it takes to fill one.
 
 $e->on("$path/q/messages/receive", { body => '{"messages":[]}' });

@@ -13,22 +13,6 @@
 #define QUEUECTL_SCAN_PAGE  100
 
 
-typedef enum {
-    QUEUECTL_SCAN_ANY = 0,
-    QUEUECTL_SCAN_RUNNING,
-    QUEUECTL_SCAN_WAITING
-} queuectl_scan_part_e;
-
-
-/* a value of --state */
-
-typedef struct {
-    const char           *name;
-    const char           *listed_as;    /* the server's state */
-    queuectl_scan_part_e  part;
-} queuectl_scan_state_t;
-
-
 typedef struct {
     queuectl_filter_t     filter;
     long long             max;
@@ -36,6 +20,8 @@ typedef struct {
     long long             matched;
     long long             unsearched;   /* no match, but the body is lost */
     int                   bulk;
+    int                   is_filtered;  /* by the server, with state=running */
+    queuectl_buf_t        listed;       /* the ids that it has returned */
     queuectl_progress_t   progress;
     queuectl_exit_e     (*print)(queuectl_t *q, queuectl_span_t message);
     queuectl_matches_t   *matches;      /* collects them if print is NULL */
@@ -56,45 +42,6 @@ static queuectl_exit_e queuectl_scan_token(queuectl_scan_t *scan,
     queuectl_span_t page, queuectl_buf_t *token);
 static queuectl_exit_e queuectl_scan_print_id(queuectl_t *q,
     queuectl_span_t message);
-
-
-/*
- * A full scan takes the first three, which preserves a FIFO group's order.
- * Older nodes reject state=retrying, also in the middle of a scan, so retries
- * are picked from the messages in flight.
- */
-
-#define QUEUECTL_SCAN_STATES  3
-
-static const queuectl_scan_state_t  queuectl_scan_states[] = {
-    { "inFlight", "inFlight", QUEUECTL_SCAN_ANY },
-    { "visible", "visible", QUEUECTL_SCAN_ANY },
-    { "delayed", "delayed", QUEUECTL_SCAN_ANY },
-    { "running", "inFlight", QUEUECTL_SCAN_RUNNING },
-    { "retrying", "inFlight", QUEUECTL_SCAN_WAITING },
-    { "waiting", "inFlight", QUEUECTL_SCAN_WAITING },
-    { NULL, NULL, 0 }
-};
-
-
-/* returns NULL after an error message */
-
-static const queuectl_scan_state_t *
-queuectl_scan_find_state(const char *name)
-{
-    const queuectl_scan_state_t  *state;
-
-    for (state = queuectl_scan_states; state->name; state++) {
-        if (strcmp(state->name, name) == 0) {
-            return state;
-        }
-    }
-
-    queuectl_error("--state %s: expected visible, delayed, inFlight, running "
-                   "or retrying", name);
-
-    return NULL;
-}
 
 
 queuectl_exit_e
@@ -284,6 +231,7 @@ queuectl_scan_state(queuectl_t *q, queuectl_scan_t *scan,
     queuectl_request_t  r = { .method = "GET" };
 
     rc = QUEUECTL_OK;
+    scan->is_filtered = (state->part == QUEUECTL_SCAN_RUNNING);
 
     while (rc == QUEUECTL_OK && scan->matched < scan->max) {
         limit = scan->max - scan->matched;
@@ -295,14 +243,27 @@ queuectl_scan_state(queuectl_t *q, queuectl_scan_t *scan,
         queuectl_buf_clear(&path);
         queuectl_path(q, &path, "queues", q->arguments[0], "/messages");
         queuectl_buf_print(&path, "?limit=%lld", limit);
-        queuectl_path_query(&path, "state", state->listed_as);
+        queuectl_path_query(&path, "state",
+                            scan->is_filtered ? state->name : state->listed_as);
         queuectl_path_query(&path, "pageToken", token.data);
 
         r.path = path.data;
         r.patient = scan->bulk && scan->scanned;
 
-        rc = queuectl_http_call(q, &r, &a);
-        rc = rc ? rc : queuectl_scan_page(q, scan, state, a.json);
+        rc = queuectl_http_send(q, &r, &a);
+
+        /* A node of 0.5.0 can get any page, and a token fits only its state. */
+
+        if (a.status == 400 && scan->is_filtered) {
+            scan->is_filtered = 0;
+            queuectl_buf_free(&token);
+            queuectl_http_free(&a);
+            rc = QUEUECTL_OK;
+            continue;
+        }
+
+        rc = rc ? queuectl_http_failed(q, &a)
+                : queuectl_scan_page(q, scan, state, a.json);
         rc = rc ? rc : queuectl_scan_token(scan, a.json, &token);
 
         queuectl_http_free(&a);
@@ -314,8 +275,26 @@ queuectl_scan_state(queuectl_t *q, queuectl_scan_t *scan,
 
     queuectl_buf_free(&path);
     queuectl_buf_free(&token);
+    queuectl_buf_free(&scan->listed);
 
     return rc;
+}
+
+
+/* whether the scan had this message before it started again without a filter */
+
+static int
+queuectl_scan_repeats(queuectl_scan_t *scan, queuectl_span_t message)
+{
+    queuectl_span_t  id = queuectl_json_get(message, "messageId");
+
+    if (scan->is_filtered && id.len) {
+        queuectl_buf_add(&scan->listed, id.data, id.len);
+        return 0;
+    }
+
+    return scan->listed.len && id.len
+           && memmem(scan->listed.data, scan->listed.len, id.data, id.len);
 }
 
 
@@ -337,6 +316,10 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan,
         if (state->part && (state->part == QUEUECTL_SCAN_WAITING)
                            != queuectl_message_is_waiting(message))
         {
+            continue;
+        }
+
+        if (state->part && queuectl_scan_repeats(scan, message)) {
             continue;
         }
 

@@ -46,6 +46,33 @@ typedef struct {
 } queuectl_matches_t;
 
 
+typedef enum {
+    QUEUECTL_SCAN_ANY = 0,
+    QUEUECTL_SCAN_RUNNING,
+    QUEUECTL_SCAN_WAITING
+} queuectl_scan_part_e;
+
+
+/* a value of --state */
+
+typedef struct {
+    const char           *name;
+    const char           *listed_as;    /* the server's state */
+    queuectl_scan_part_e  part;
+} queuectl_scan_state_t;
+
+
+/* queuectl_states.c */
+
+/* A full scan takes the first three, which preserves a FIFO group's order. */
+#define QUEUECTL_SCAN_STATES  3
+
+extern const queuectl_scan_state_t  queuectl_scan_states[];
+
+/* returns NULL after an error message */
+const queuectl_scan_state_t *queuectl_scan_find_state(const char *name);
+
+
 /* queuectl_match.c */
 
 int queuectl_filter_given(queuectl_t *q);
