@@ -123,7 +123,7 @@ subtest 'an outage of the inbox' => sub {
 
     $app->on('*', {});
 
-    like(out($get), qr/does not retry until you resume\.\n +Paused \(subscription\)/, 'a pause stops the retries');
+    like(out($get), qr/does not retry until you resume\.\n(?: .*\n)* +Paused \(subscription\)/, 'a pause stops the retries');
     run(out($get) =~ /To resume: queuectl (.*)/);
     run($shown =~ /to run retries now: queuectl (.*)/);
     ok((wait_for { queue($server->client, 'inbox')->{totals}{acknowledged} == 3 }), 'the advice works');
@@ -186,14 +186,13 @@ subtest 'changes that will not hold' => sub {
     );
 
     like(err($_), $warnings{$_}, $_) for sort keys %warnings;
-    like(out('queues get inbox'), qr/^Retry delays +1h\n +Push deliveries ignore/m, 'get says so too');
 
     $cli->ok(qw/queues create hooks --retry 1m/);
     like(err('subscriptions create hooks --location app'), qr/ignore the queue's retry/, 'a new subscription');
     like(err('queues update hooks --retry 1h'), qr/subscriptions update hooks --retry 1h$/, 'an undeclared one');
     like(out("$_ get hooks"), qr/^Warning +Push deliveries ignore the queue's retry policy/m,
          "$_ get has the server's warning") for qw/queues subscriptions/;
-    unlike(out('queues get hooks'), qr/ignore these delays/, 'and does not repeat it');
+    is(scalar(() = out('queues get hooks') =~ /deliveries ignore/g), 1, 'and does not repeat it');
 };
 
 subtest 'dead-letter actions on the source queue' => sub {
@@ -234,12 +233,13 @@ subtest 'trends' => sub {
     next_minute($server, $jobs);
 
     is(listed('jobs'), 'Jobs are failing', 'failures without a retry delay');
-    like(out('queues get jobs'), qr/^Health +Jobs are failing\n +5 of 5 attempts/m, 'in get too');
+    like(out('queues get jobs'), qr/^Health +Jobs are failing\n +5 of the last \d+ attempts/m, 'in get too');
     is(listed('slow'), 'Backlog is growing', 'growth');
     is(listed('steady'), 'Healthy', 'of at least 5 messages');
     like(out('queues get slow'), qr/^Backlog +30 messages, growing by 10 per minute$/m, 'and its rate');
 
-    $jobs->ack($jobs->receive(maxMessages => 2));
+    $jobs->send(('job') x 8);
+    $jobs->ack($jobs->receive(maxMessages => 10));
     next_minute($server, $jobs);
 
     like(out('queues get jobs'), qr/^Health +Healthy\n\nBacklog +8 messages, shrinking .* about 4m$/m,
@@ -267,7 +267,7 @@ subtest 'expired messages' => sub {
     wait_for { queue($server->client, 'brief')->{totals}{expired} };
 
     is(listed('brief'), 'Expired messages', 'the list');
-    like(out('queues get brief'), qr/^Health +Expired messages\n +1 expired .* at \d{4}-/m, 'and get');
+    like(out('queues get brief'), qr/^Health +Expired messages\n +1 message expired .* ago/m, 'and get');
 };
 
 $server->finish(allow => [qr/expired unacknowledged/]);

@@ -97,7 +97,8 @@ for my $kind (qw/standard fifo/) {
     like($cli->ok(qw/queues get/, $queue->name)->{out}, $pointer, 'the source points to them');
     like($cli->ok(@$_)->{err}, $pointer, "so does an empty $_->[0]")
         for ['peek', $queue->name], [qw/messages search/, $queue->name, 'a20'];
-    like($cli->ok(qw/queues get/, $name)->{out}, $pointer,
+    like($cli->ok(qw/queues get/, $name)->{out},
+         qr/10000 messages .* expires in [34] days\.\n.*\n.*reasons $name$/m,
          'their queue shows the expiry');
 
     my $result = triage('retry', $name, '--reason', $timeout);

@@ -32,5 +32,10 @@ is(out('peek jobs --raw --state running'), "running\n", '--state running');
 like(out('queues get jobs'), qr/^In flight +2\n +Running +1\n +Retrying +1$/m, 'the counts');
 like(($cli->terminal({}, qw/queues list/))[1], qr/^jobs +standard +Not checked +0 +1 +1 +0 /m, 'in the list too');
 
-$site->finish;
+my $current = $site->current;
+
+like($site->queuectl($current, 'current')->ok(qw/queues list/)->{out}, qr/^jobs +standard +Retrying /m,
+     'an upgraded node has a verdict');
+
+$_->finish for $current, $site;
 done_testing;
