@@ -19,7 +19,8 @@ $cli->ok(qw/send orders x/);
 like($cli->ok(qw/queues list --counts/)->{out}, qr/^orders .* 1 +0 +0 +-$/m, 'list');
 unlike($cli->ok(qw/queues get orders/)->{out}, qr/Running|Retrying|Failed attempts/,
        'get omits what the server does not count');
-is($cli->ok(qw/peek orders --state retrying/)->{err}, "queuectl: no messages\n", '--state retrying');
+like($cli->ok(qw/peek orders --state retrying/)->{err}, qr/no retrying messages, but 1 visible/,
+     '--state retrying');
 is($cli->ok(qw/peek orders --raw/)->{out}, "x\n", 'peek');
 
 my $export = $cli->run(qw/messages export orders/);

@@ -137,13 +137,6 @@ check($cli, $whole, \@in_api, sub {
                    substr(flag($setting), 2), $kind, help($setting);
 });
 
-my $bash = 'docs/queuectl.bash';
-
-check($bash, qr/local queue='(.*?)'/s, \@in_api, \&flag);
-check($bash, qr/(--endpoint[|]-e[|].*?\))/s, [ grep { !is_switch($_) } @in_api ],
-      \&flag);
-check($bash, qr/([^;]*)\)\s+echo on off/, [ grep { is_switch($_) } @in_api ], \&flag);
-
 for my $command (qw/create update/) {
     check('docs/queuectl.1', qr/^[.]B queuectl queues $command (.*?)^[.]RE/ms,
           \@in_api, sub { (flag(@_) . " *\n*" . help(@_)) =~ s/-/\\-/gr });

@@ -245,7 +245,7 @@ subtest "the guide's replay after an hour" => sub {
     an_hour_passes();
 
     my ($search, $replay) = map { $cli->ok(split ' ') }
-        block($guide, qr/messages retry archive/) =~ /^queuectl (.*)/mg;
+        block($guide, qr/messages replay archive/) =~ /^queuectl (.*)/mg;
 
     like($search->{out}, qr{\AMESSAGE .*\n.* POST /webhooks\S* +payments .*\n\z}, 'the search finds the event');
     is($replay->{err}, block($guide, qr/moved/), 'the output of the replay');

@@ -65,7 +65,7 @@ push @pending, $site->start('/second');
 $site->await_counts(1, 1);
 
 subtest 'list, get and update' => sub {
-    like($c->ok(qw/gates list/)->{out}, qr/^NAME .*\napp +active +1 +1 +1 +- +1000$/, 'list');
+    like($c->ok(qw/gates list/)->{out}, qr/^NAME .*\napp +active +1 +1 +1 +- +1000 +Healthy$/, 'list');
     is($c->ok(qw/gates list --names/)->{out}, "app\n", '--names');
     is_deeply($c->ok('gates', @$_, '--json')->{json}, [$site->gate], "@$_ --json")
         for ['list'], [qw/get app/], [qw/resume app/], [qw/update app --max-waiting 9/];
@@ -109,6 +109,7 @@ subtest 'another pause stays' => sub {
     my $end = $c->ok(qw/gates pause app --for 1h --json/)->{json}[0]{pausedUntil};
 
     like($c->ok(qw/gates list/)->{out}, qr/paused until $end/, 'a pause with an end');
+    like($c->ok(qw/gates get app/)->{out}, qr/^Health +Paused\n.*queuectl gates resume app$/ms, 'is a problem');
     fails($c->end(start_drain(), 'INT'), 'signal', qr/stays paused/, 'Ctrl-C');
     fails($c->run(qw/gates pause app --wait 1m --for 2h/), 6, qr/until $end/, 'a second deploy');
     is($site->gate->{pausedUntil}, $end, 'its end is unchanged');

@@ -135,7 +135,7 @@ subtest 'a receive with an ack, and queuectl' => sub {
        . $queue->counts, '0, 1 0 0', 'acks need no token');
 
     like($cli->run('receive', $queue->name)->{err}, qr/is at its rate limit/, 'receive gives the cause');
-    like($cli->ok(qw/queues get/, $queue->name)->{out}, qr/^Health +Rate limited\n.*--rate/m, 'so does get');
+    like($cli->ok(qw/queues get/, $queue->name)->{out}, qr/^Health +Rate limited\n(?: .*\n){2}.*--rate/m, 'so does get');
     like($cli->ok(qw/queues list --prefix/, $queue->name)->{out}, qr/Rate limited/, 'and the list');
     $cli->ok(qw/queues update/, $queue->name, qw/--rate off/);
     is(scalar(() = $queue->receive), 1, '--rate off');

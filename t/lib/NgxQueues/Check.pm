@@ -256,6 +256,8 @@ sub _take_retrying {
     my ($count) = @_;
     my $function = NgxQueues::Manifest::function('queue_count');
 
+    # the reply of 0.5.0, which has no verdict
+    return (splice @$count, -2)[0] if @$count == 39;
     return if NgxQueues::Manifest::reply_problem($function, $count);
 
     # the verdict and each of its problems have 7 elements
