@@ -114,7 +114,7 @@ sub all_report {
 
     ok(wait_for(sub { from_api() eq $expected }), "$name: the API") or diag from_api();
     is(from_queuectl(), $expected, "$name: queuectl");
-    ok(wait_for(sub { from_prometheus() eq $alerts }, 120), "$name: Prometheus")
+    ok(wait_for(sub { from_prometheus() eq $alerts }, 60), "$name: Prometheus")
         or diag from_prometheus();
 
     return;
@@ -159,6 +159,8 @@ $client->post($pushed, { messages => [ { body => 'x' } ] });
 
 my $failed = 0;
 
+# After a jump of the clock, the gate starts no request until its nodes have registered.
+$client->get('/up');
 wait_for { $client->get('/down')->{status} == 502 && ++$failed == 3 };
 
 my $pubsub = NgxQueues::Pubsub->new($server, project => 'p');

@@ -58,6 +58,7 @@ ngx_queues_gate_count_traffic(ngx_queues_gate_request_t *gated)
     ngx_uint_t  status;
 
     if (gated->outcome == NGX_QUEUES_GATE_UNREACHABLE || gated->reconnecting) {
+        ngx_queues_gate_count(gated, NGX_QUEUES_TRAFFIC_GATE, NULL, 0);
         ngx_queues_gate_count(gated, NGX_QUEUES_TRAFFIC_APPLICATION,
                               "nginx could not connect to the application", 0);
         return;
