@@ -2,6 +2,8 @@
 -- how messages join a group and free its slots; groups/turns.lua receives them.
 --
 -- A group is its number, as decimal text.  Group 0 is the messages without one.
+-- Priority levels are groups too.  Their numbers are above those of all tenants, so
+-- their messages and parked retries have the lowest scores, in the order of delivery.
 
 local Groups = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
@@ -22,11 +24,31 @@ local PARKED = -300000000000000
 Groups.UNPARKED = '(-300000000000000'       -- the bound of the other deadlines
 
 local ATTRIBUTE = '"ezgh.groupId":"'
+local PRIORITY_ATTRIBUTE = '"ezgh.priority":"'
 local BACKSLASH, MINUS, DELAYED = byte('\\'), byte('-'), byte('z')
 local SHORT = 10                -- unread messages up to which a queue keeps up
 local SAMPLE = 20               -- groups and messages whose age is read
 
 local numbers, remember_number = Lib.bounded_cache(2000)
+local level_groups = {}         -- by the byte of the priority
+
+Groups.IS_LEVEL = {}
+Groups.IS_UNLIMITED = { [Groups.NONE] = true }
+
+for priority = 1, 9 do
+    local group = Lib.text(2 ^ 48 + priority)
+
+    level_groups[byte('0') + priority] = group
+    Groups.IS_LEVEL[group], Groups.IS_UNLIMITED[group] = true, true
+end
+
+
+local function level_of(attributes)
+    local first, last = find(attributes, PRIORITY_ATTRIBUTE, 1, true)
+
+    return first and byte(attributes, first - 1) ~= BACKSLASH
+           and level_groups[byte(attributes, last + 1)]
+end
 
 
 -- The group of a stored message, or nothing.  nginx repeats it in the clear header
@@ -40,7 +62,7 @@ function Groups.of(body, attributes)
     end
 
     if not first then
-        return match(body, '^[\1\2]%[g=(%d+)')
+        return attributes ~= '' and level_of(attributes) or match(body, '^[\1\2]%[g=(%d+)')
     end
 
     local name = match(attributes, '^[^"]*', last + 1)
@@ -189,7 +211,7 @@ function Groups.take_slots(queue, ids)
         local group = not owner and byte(ids[index]) == DELAYED
                       and Groups.of_stored(queue, ids[index])
 
-        if group and group ~= Groups.NONE then
+        if group and not Groups.IS_UNLIMITED[group] then
             call('HSET', slots, ids[index], group)
             call('HINCRBY', slots, group, '1')
         end

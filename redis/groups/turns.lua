@@ -2,6 +2,9 @@
 -- its retries and its first attempts.  It only selects messages;
 -- queue/receive_due.lua leases them.
 --
+-- Priority levels come before all turns.  They also have turns, for probes, older nodes
+-- and a queue whose priorities were turned off.
+--
 -- The state field tn is the last turn given.
 --
 -- The first groups of the key o share a receive, and move to the back.  A group
@@ -18,7 +21,7 @@ local Turns = ...
 local Lib, Groups = require('lib.lib'), require('groups.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Limits, Selection = require('queue.limits'), require('queue.selection')
-local Parking = require('groups.parking')
+local Parking, Settings = require('groups.parking'), require('queue.settings')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local ceil, floor, min, random = math.ceil, math.floor, math.min, math.random
 
@@ -255,7 +258,7 @@ local function serve_round(queue, receive, groups)
             receive.are_waiting = receive.are_waiting or group ~= NONE
 
         elseif serve_group(queue, receive, group, share,
-                           counts and group ~= NONE
+                           counts and not Groups.IS_UNLIMITED[group]
                            and (receive.held[group] or tonumber(counts[index]) or 0))
         then
             receive.turn = receive.turn + 1
@@ -295,10 +298,42 @@ local function serve_groups(queue, receive)
 end
 
 
+-- Serves the priority levels, the highest first, and then the other groups.
+local function serve_by_priority(queue, receive)
+    local waiting = Groups.next_waiting(queue, '-inf') or NONE
+    local parked = receive.has_parked and Groups.next_parked(queue, '-inf') or NONE
+
+    for _ = 1, MAX_EMPTY_TURNS do
+        local group = waiting + 0 > parked + 0 and waiting or parked
+
+        if group ~= NONE and not Groups.IS_LEVEL[group] then
+            return serve_groups(queue, receive)
+        end
+
+        -- A level can have more although the receive is not full, if messages have expired.
+        local has_more = serve_group(queue, receive, group, receive.wanted)
+
+        if group == NONE or receive.wanted == 0 or receive.is_unfinished then
+            return
+        end
+
+        if waiting == group and not has_more then
+            waiting = Groups.next_waiting(queue, '(-' .. group) or NONE
+        end
+
+        if parked == group and not has_more then
+            parked = Groups.next_parked(queue, '(' .. Groups.parked_score(group)) or NONE
+        end
+    end
+
+    receive.is_unfinished = true
+end
+
+
 -- Selects the retry that a probe has chosen, if its group has a free slot.
 local function serve_chosen(queue, receive, id)
     local group = receive.group_limit > 0 and Groups.of_stored(queue, id) or NONE
-    local slots = group ~= NONE and call('HMGET', queue[Key.slots], group, id)
+    local slots = not Groups.IS_UNLIMITED[group] and call('HMGET', queue[Key.slots], group, id)
     local record = call('HGET', queue[Key.deliveries], id)
 
     -- It may have been dead-lettered since, or still hold its slot.
@@ -350,6 +385,9 @@ function Turns.select(queue, receive)
 
     if receive.claim.chosen then
         serve_chosen(queue, receive, receive.claim.chosen)
+
+    elseif Settings.options(receive.state.options).has_priorities and not receive.claim.is_probe then
+        serve_by_priority(queue, receive)
     else
         serve_groups(queue, receive)
     end

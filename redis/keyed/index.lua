@@ -17,6 +17,7 @@ local Entry, Key = require('queue.entry'), require('queue.key')
 local Message, Moved = require('queue.message'), require('queue.moved')
 local Receipt, Totals = require('queue.receipt'), require('queue.totals')
 local Overrun = require('queue.overrun')
+local Finished = require('queue.finished')
 local call, try, find = redis.call, redis.pcall, string.find
 
 KeyIndex.PREFIX = 'k:'          -- of its member in the maintenance schedule
@@ -147,9 +148,10 @@ function KeyIndex.drop(queue, ids)
     end
 
     -- Only an undone receive leaves a message in the other indexes.
-    local count = call('ZREM', queue[Key.delays], unpack(ids)) == #ids
+    local count = not queue.keeps_finished
+                  and call('ZREM', queue[Key.delays], unpack(ids)) == #ids
                   and call('XDEL', queue[Key.delayed], unpack(entry_ids))
-                  or Message.drop(queue, queue[Key.delayed], ids, entry_ids)
+                  or Message.drop(queue, queue[Key.delayed], ids, entry_ids, Finished.DELETED)
 
     Totals.lose(queue, 'rd', count)
     Moved.count_deletions(queue, count)

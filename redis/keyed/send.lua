@@ -5,6 +5,7 @@
 --
 --     r   The new message replaces it.
 --     k   It is kept, and the new message is a duplicate.
+--     u   The same, also if its latest message has been received.
 --     i   The new message, which is imported, is stored without its key.
 
 local KeyedSend = ...
@@ -13,7 +14,7 @@ local Key = require('queue.key')
 local KeyIndex, Groups = require('keyed.index'), require('groups.groups')
 local gmatch, gsub = string.gmatch, string.gsub
 
-local REPLACE, KEEP = 'r', 'k'
+local REPLACE, KEEP, KEEP_UNFINISHED = 'r', 'k', 'u'
 local REPLACED = '!'            -- follows the id in a reply
 local ATTRIBUTE = '"ezgh%.key":"[^"]*"'
 
@@ -26,7 +27,7 @@ local ENTRY_BYTES = 356
 function KeyedSend.read(send)
     local number = 0
 
-    for if_exists, key in gmatch(send.job_keys, '([rki]?)([^\n]*)\n') do
+    for if_exists, key in gmatch(send.job_keys, '([rkui]?)([^\n]*)\n') do
         number = number + 1
 
         local message = send.messages[number]
@@ -52,10 +53,9 @@ local function without_key(attributes)
 end
 
 
--- Returns key → { id, score } of its unreceived message, and the fields that record
--- the received messages which lose their keys.
+-- Returns key → { id, score } of its latest message, or { id, is_received }.
 local function find_holders(queue, messages)
-    local keys, holders, fields = Lib.new_list(#messages), {}, {}
+    local keys, holders = Lib.new_list(#messages), {}
 
     for _, message in ipairs(messages) do
         keys[#keys + 1] = message.job_key
@@ -67,25 +67,30 @@ local function find_holders(queue, messages)
         if is_unreceived then
             holders[keys[index]] = { id = id, score = score }
         elseif is_stored then
-            Lib.append_pair(fields, KeyIndex.earlier_field(queue, keys[index], id))
+            holders[keys[index]] = { id = id, is_received = true }
         end
     end
 
-    return holders, fields
+    return holders
 end
 
 
 -- Decides in order what becomes of the messages, without writing.  The result has
 -- those to store as fresh, those that they replace, and the bytes of their keys.
 function KeyedSend.look_up(queue, messages)
-    local holders, fields = find_holders(queue, messages)
+    local holders, fields = find_holders(queue, messages), {}
     local fresh, replaced, bytes = Lib.new_list(#messages), {}, 0
 
     for _, message in ipairs(messages) do
         local key = message.job_key
         local holder = key and holders[key]
 
-        if holder and message.if_exists == KEEP then
+        if holder and holder.is_received and message.if_exists ~= KEEP_UNFINISHED then
+            Lib.append_pair(fields, KeyIndex.earlier_field(queue, key, holder.id))
+            holder = nil
+        end
+
+        if holder and (message.if_exists == KEEP or message.if_exists == KEEP_UNFINISHED) then
             message.is_duplicate, message.kept = true, holder
 
         elseif holder and message.if_exists ~= REPLACE then

@@ -54,6 +54,11 @@ local cached, remember = Lib.bounded_cache(MAX_CACHED)
 -- finishes what admission begins.
 Quota.measure = false
 
+-- reclaim(root, excess, wanted) drops data that gives way to messages: the excess over the
+-- limit, and the wanted bytes.  It returns whether such data has caused the whole excess.
+-- queue/finished_store.lua sets this hook.
+Quota.reclaim = false
+
 
 -- Returns the limit that a key declares.
 function Quota.declared(key)
@@ -164,6 +169,18 @@ function Quota.charge(root, bytes)
 end
 
 
+-- Takes bytes that were freed to make room off the estimate.
+function Quota.release(root, bytes)
+    local measured, recent = read_usage(root)
+    local of_measured = min(bytes, measured)
+
+    if Context.limit.memory then
+        try('HINCRBY', root .. ':u', 'bytes', Lib.text(-of_measured))
+        try('HINCRBY', root .. ':u', 'added', Lib.text(-min(bytes - of_measured, recent)))
+    end
+end
+
+
 -- Returns what a client can do about a full project.  Consuming does not help
 -- much if records that outlast their messages hold most of the memory.
 local function advice(root, measured)
@@ -195,21 +212,19 @@ function Quota.admit(root, bytes)
     end
 
     local measured, recent = current_usage(root, limit, cost, limit.memory)
+    local credit, ceiling = min(limit.memory * CREDIT, MAX_CREDIT), limit.memory * CEILING
+    local excess = max(measured + 1 - limit.memory, measured + recent + cost - ceiling)
 
-    if measured >= limit.memory
-        or measured + recent + cost > limit.memory * CEILING
-    then
+    if excess > 0 and (cost > ceiling or not Quota.reclaim(root, excess, cost + credit)) then
         limit.credit = 0
 
         return Report.err('PROJECTLIMIT', format('The project uses about %.0f '
             .. 'bytes and the request needs %.0f more, but its memory limit is '
             .. '%.0f bytes (queues_project_limit). %s, or ask the operator to '
             .. 'raise the limit.', measured + recent, cost, limit.memory,
-            cost > limit.memory * CEILING and 'Send less per request'
+            cost > ceiling and 'Send less per request'
             or advice(root, measured)))
     end
-
-    local credit = min(limit.memory * CREDIT, MAX_CREDIT)
 
     Quota.charge(root, bytes + (credit - limit.credit) / ROUNDING)
     limit.credit = credit

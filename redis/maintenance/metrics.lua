@@ -18,6 +18,7 @@ local Facts, Verdict = require('problems.facts'), require('problems.verdict')
 local PushRepair = require('push.subscription_repair')
 local Estimate, Page = require('queue.estimate'), require('lib.page')
 local Keys, Totals = require('queue.keys'), require('queue.totals')
+local FinishedStore = require('queue.finished_store')
 local Usage = require('maintenance.usage')
 local Record = require('gates.record')
 local call, try, match = redis.call, redis.pcall, string.match
@@ -62,7 +63,8 @@ local function metrics_row(root, ids, name, now)
 
     Lib.append(Metrics.append_counts(row, queue),
                queue.push and min(1, queue.push.health) or -1,
-               plan.sub and -1 or queue.is_paused and 1 or 0)
+               plan.sub and -1 or queue.is_paused and 1 or 0,
+               plan.keeps_finished and FinishedStore.dropped(plan) or -1)
 
     return Verdict.append(row, queue)
 end

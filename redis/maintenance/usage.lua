@@ -11,7 +11,7 @@
 -- base        The value of the field added when it began: see lib/quota.lua
 -- pass        The state of the pass in progress, as JSON
 --
--- A project's figure omits idempotency keys, SQS receive attempts and
+-- A project's figure omits idempotency keys, SQS receive attempts, progress and
 -- unfinished snapshots.
 
 local Usage = ...
@@ -19,6 +19,7 @@ local Lib, Size = require('lib.lib'), require('lib.size')
 local Log, Keys = require('log.log'), require('queue.keys')
 local Quota, QueueSize = require('lib.quota'), require('queue.size')
 local Footprint, Memory = require('lib.footprint'), require('lib.memory')
+local FinishedStore = require('queue.finished_store')
 local call, try, match = redis.call, redis.pcall, string.match
 local STREAM, MESSAGE_HASH = Size.STREAM, Size.MESSAGE_HASH
 local HASH, SORTED_SET = Size.HASH, Size.SORTED_SET
@@ -67,13 +68,17 @@ local function usage_key(root) return root .. ':u' end
 -- Avoids Keys.plan(), which would fill its cache with idle queues.
 local function add_queue(meter, root, id, is_subscription)
     local hot = Keys.hot(root, id)
-    local generation, kind = match(Keys.read_plan(hot),
-                                   '^%d:[^:]*:(%d+):[^:]*:([sf])')
+    local descriptor = Keys.read_plan(hot)
+    local generation, kind = match(descriptor, '^%d:[^:]*:(%d+):[^:]*:([sf])')
 
     Size.add_all(meter, is_subscription and SUBSCRIPTION_RECORDS or QUEUE_RECORDS,
                  root, ':' .. id)
     QueueSize.add_queue(meter, { root = root, q = id, gen = generation, hot = hot,
                                  fifo = kind == 'f', sub = is_subscription })
+
+    if Keys.keeps_finished(descriptor) then
+        meter.bytes = meter.bytes + FinishedStore.bytes(root, id, generation)
+    end
 
     local push_id = call('HGET', Keys.subscriptions(root), id)
 

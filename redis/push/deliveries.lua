@@ -58,7 +58,7 @@ local function acknowledge(root, args, tokens, id_lists, now)
     local queue, fields, cutoff = Receipt.open(root, args[QUEUE],
                                                args[GENERATION], now, true)
 
-    if queue and not queue.fifo and not cutoff then
+    if queue and not (queue.fifo or cutoff or queue.keeps_finished) then
         local state, total = State.parse(fields), tonumber(args[TOTAL])
 
         local ack = total == #tokens and AckStandard.ack_singles

@@ -64,8 +64,9 @@ local function ack_queue(receipts, now, results, queue, fields, cutoff)
 end
 
 
--- One request, with the arguments and the reply of ack.
-function Ack.ack(root, args, now)
+-- One request, with the arguments and the reply of ack.  The optional record replaces
+-- Finished.record().
+function Ack.ack(root, args, now, record)
     local queues, receipts_of, results = { nil }, {}, new_list(3 * #args)
 
     for index = 1, #args, 4 do
@@ -87,6 +88,10 @@ function Ack.ack(root, args, now)
     now = now or Context.now()
 
     for _, receipts in ipairs(queues) do
+        if record then
+            receipts.record = record
+        end
+
         ack_queue(receipts, now, results,
                   Receipt.open(root, receipts.q, receipts.gen, now))
     end
@@ -157,7 +162,7 @@ local function ack_together(root, requests, first, known_queue, known_fields)
                                        known_fields)
     local has_several, is_outdated = find(request[4], ' ', 1, true), false
 
-    if first == 1 and queue and not queue.fifo then
+    if first == 1 and queue and not (queue.fifo or queue.keeps_finished) then
         if has_several then
             if not cutoff and ack_batches(queue, fields, requests) then
                 return #requests, false

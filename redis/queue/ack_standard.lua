@@ -9,6 +9,7 @@
 --     singles      ids of individually tracked messages
 --     delayed      those of them that are in the delayed stream
 --     waits        those of them that may be in the index of waits
+--     deliveries   their records by id, if the queue keeps finished jobs
 
 local AckStandard = ...
 local Lib, Batch = require('lib.lib'), require('queue.batch')
@@ -18,6 +19,7 @@ local Groups, Entry = require('groups.groups'), require('queue.entry')
 local TokenField = require('queue.token_field')
 local Waits = require('retries.waits')
 local Expiry = require('queue.expiry')
+local Finished = require('queue.finished')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local byte, find, match = string.byte, string.find, string.match
 local sub, concat, table_insert = string.sub, table.concat, table.insert
@@ -164,7 +166,7 @@ local function find_singles(queue, removal, receipts, cutoff, results)
     end
 
     local deliveries = call('HMGET', queue[Key.deliveries], unpack(ids))
-    local seen = {}
+    local seen = removal.deliveries or {}
 
     for index = 1, #ids do
         local id = ids[index]
@@ -174,7 +176,7 @@ local function find_singles(queue, removal, receipts, cutoff, results)
         then
             local _, entry_id = Entry.locate(queue, id)
 
-            seen[id], results[positions[index]] = true, '1'
+            seen[id], results[positions[index]] = deliveries[index], '1'
             removal.singles = removal.singles or new_list(#ids)
             table_insert(removal.singles, id)
 
@@ -296,11 +298,29 @@ local function remove(queue, removal)
 end
 
 
+-- remove() for a queue that keeps finished jobs.
+local function remove_and_record(queue, removal, receipts, results)
+    local ids = {}
+
+    for _, receipt in ipairs(receipts) do
+        for offset, id in ipairs((Receipt.ids_of(receipt.text))) do
+            ids[#ids + 1] = results[receipt.at + offset] == '1' and id or nil
+        end
+    end
+
+    local jobs = Finished.describe(queue, ids, Finished.ACKNOWLEDGED, nil, removal.deliveries)
+    local record = receipts.record or Finished.record
+
+    remove(queue, removal)
+    record(jobs)
+end
+
+
 -- Updates state.  Messages sent at cutoff or earlier have expired.  Returns
 -- whether it woke waiting receivers, which changes the queue's descriptor.
 function AckStandard.ack(queue, state, receipts, cutoff, results)
     local removal = { entries = { nil }, batched = 0, singles = false,
-                      delayed = false, ranges = false }
+                      delayed = false, ranges = false, deliveries = queue.keeps_finished and {} }
     local was_full = queue.waits
                      and state.batched + call('ZCARD', queue[Key.deadlines])
                          >= Limits.CAP
@@ -315,7 +335,12 @@ function AckStandard.ack(queue, state, receipts, cutoff, results)
         sort_ranges(removal.ranges)
     end
 
-    remove(queue, removal)
+    if removal.deliveries then
+        remove_and_record(queue, removal, receipts, results)
+    else
+        remove(queue, removal)
+    end
+
     state.batched = state.batched - removal.batched
 
     if was_full then
@@ -325,6 +350,8 @@ function AckStandard.ack(queue, state, receipts, cutoff, results)
     return removal.delayed and Groups.free_slots(queue, removal.singles) or was_full
 end
 
+
+-- The shortcuts below are not for queues that keep finished jobs.
 
 -- AckStandard.ack() for one message of a queue without batches.  Returns its
 -- result, and whether it woke waiting receivers.

@@ -19,6 +19,8 @@ local credit, read_at, collected_at = 0, 0, 0
 local calls = 0                 -- since the last reading
 local reader                    -- see Memory.is_other_project()
 
+Admission.maxmemory = math.huge -- as of the last Admission.check_reserve()
+
 
 -- How many more messages a standard queue takes.
 function Admission.room(queue, max_backlog)
@@ -111,9 +113,9 @@ end
 
 local function read_credit(bytes)
     local now = Context.now()
-    local free, _, _, project = Memory.free_memory(Memory.STEPS_SHARE)
+    local free, maxmemory, _, project = Memory.free_memory(Memory.STEPS_SHARE)
 
-    reader = project
+    reader, Admission.maxmemory = project, maxmemory
 
     -- Newer servers count Lua's garbage as used memory.
     if bytes > free and abs(now - collected_at) >= COLLECT_PAUSE then

@@ -20,6 +20,7 @@ local Records, Append = require('queue.records'), require('queue.append')
 local History, Entry = require('queue.sqs_history'), require('queue.entry')
 local TokenField, Totals = require('queue.token_field'), require('queue.totals')
 local StoredReply, Expiry = require('replies.stored'), require('queue.expiry')
+local Finished = require('queue.finished')
 local call, match, concat = redis.call, string.match, table.concat
 
 -- What is visible again on a queue with a dead-letter queue has the moment
@@ -100,12 +101,14 @@ function Dead.move(p, to, ids, now, way, note)
         Context.spend(Entry.size(entry))
 
         local fields = entry and Lib.by_name(entry[2])
+        local state, reason
 
         if entry and (Lib.sent(id) > now - p.ret or Expiry.keeps(p, fields.o)) then
-            local suffix, reason, via_sqs = '', nil, false
+            local suffix, via_sqs = '', false
 
             if note then
                 suffix, reason, via_sqs = note(id, Entry.size(entry))
+                state = Finished.DEAD_LETTERED
             end
 
             local new_id = Append.put(to, entry[2][2],
@@ -117,11 +120,15 @@ function Dead.move(p, to, ids, now, way, note)
                 History.record_dead_letter(p, id, to, new_id)
             end
 
+            if to.keeps_finished then
+                Finished.reopen(to, Entry.origin(p, id, fields.o))
+            end
+
             Dead.notify_sender(p, id, fields.o, entry[2][2], fields.a)
             moved = moved + 1
         end
 
-        removed = removed + Message.drop(p, stream, { id }, { raw })
+        removed = removed + Message.drop(p, stream, { id }, { raw }, state, reason)
 
         if Context.spent() then
             break

@@ -19,6 +19,8 @@
 --     s               The descriptor, also called the plan:
 --                     "flags:Q:G:floor:KC:mrc:dlq:max:delay:vt:wait:ret:id:name".
 --                     K is the kind (s or f), and C is the setting cbd.
+--                     ret has a leading 0, which older nodes ignore, if the queue
+--                     keeps finished jobs.
 --     cur             Standard: the last id received from m.  FIFO: when the
 --                     last delay ends.
 --     t, hx           The earliest time at which anything can be due, and at
@@ -37,7 +39,8 @@
 --                     the group and a newline.
 --     repair          The cursor of a running repair: over a FIFO queue's
 --                     groups, or over z
---     mx, dd, oe, op  Copies of settings: queue/settings.lua
+--     mx, dd, oe, fr, op
+--                     Copies of settings: queue/settings.lua
 --     ex, dl, dropped, rd, xt, dr, faG
 --                     Totals and failed attempts: queue/totals.lua
 --     di, um, lf, zm  Lookups by id: queue/moved.lua
@@ -47,6 +50,7 @@
 --     ov, xs          The order of delivery: queue/merge.lua
 --     ww, wt          The waiting workers and their timer: queue/waiters.lua
 --     rt, rh, rq      The rate limit: queue/rate_limit.lua
+--     fd, pg          queue/finished_store.lua, queue/progress.lua
 --     gaps            fifo/remove.lua
 --     tn, gs, gr      Fair groups: the last turn, since when messages wait, and
 --                     the next repair
@@ -211,6 +215,10 @@ function Keys.plan(root, s, skip_cache)
 
     Keys.plan_sub(p)
 
+    if byte(ret) == byte('0') then
+        p.keeps_finished = true
+    end
+
     if not skip_cache and Keys.admit() then
         plans[s] = p
     end
@@ -227,8 +235,15 @@ function Keys.pack(flags, q, gen, low, settings)
     return concat({ flags, q, gen, low,
                     (settings.kind == 'fifo' and 'f' or 's') .. settings.cbd,
                     settings.mrc, settings.dlq, settings.max, settings.delay,
-                    settings.vt, settings.wait, settings.ret, settings.id,
-                    settings.name }, ':')
+                    settings.vt, settings.wait,
+                    ((settings.fr or '0') ~= '0' and '0' or '') .. settings.ret,
+                    settings.id, settings.name }, ':')
+end
+
+
+-- The same as a descriptor's keeps_finished, without parsing all of it.
+function Keys.keeps_finished(s)
+    return match(s, ':0%d+:[^:]*:[^:]*$') ~= nil
 end
 
 

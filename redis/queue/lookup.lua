@@ -12,7 +12,7 @@
 
 local Lookup = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
-local FifoRemove, Records = require('fifo.remove'), require('queue.records')
+local FifoRemove = require('fifo.remove')
 local Context = require('lib.context')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Batch, Count = require('queue.batch'), require('queue.count')
@@ -25,6 +25,9 @@ local TokenField = require('queue.token_field')
 local Redrive, Entry = require('queue.redrive'), require('queue.entry')
 local Scan, Totals = require('queue.scan'), require('queue.totals')
 local Overrun = require('queue.overrun')
+local Finished = require('queue.finished')
+local Progress = require('queue.progress')
+local Arguments, Expiry = require('lib.arguments'), require('queue.expiry')
 local call, find, match = redis.call, string.find, string.match
 local concat, floor, max = table.concat, math.floor, math.max
 
@@ -34,9 +37,10 @@ local PLAIN_PHASES = 3              -- the most that search_moved() has
 
 -- Outcomes, as in ngx_queues_store_lookup.h.
 local PENDING, DONE, EXPIRED, NO_SOURCE = '?', '+', 'x', 's'
-local VISIBLE, IN_FLIGHT, DELAYED = 'v', 'f', 'd'
+local VISIBLE, IN_FLIGHT, DELAYED, FINISHED = 'v', 'f', 'd', 'e'
 
 local standard, fifo = {}, {}
+local with_queue = Arguments.resolver(Progress.find_queue, Report.noqueue)
 
 
 -- Adds the message to scan.found if it is one of the requested ones.
@@ -209,7 +213,7 @@ function standard.delete(scan, message)
 
     Message.can_drop(plan)
     Totals.lose(plan, 'rd',
-                Message.drop(plan, stream, { message.id }, { stream_id }))
+                Message.drop(plan, stream, { message.id }, { stream_id }, Finished.DELETED))
     Keys.wake(plan)                 -- it may have been at the in-flight limit
     Dead.notify_sender(plan, message.id, message.origin, message.entry[2][2],
                        Lib.by_name(message.entry[2]).a)
@@ -436,7 +440,10 @@ end
 
 -- Returns a found message's state, or nothing if that needs another step.
 local function state_of(kind, scan, message)
-    if Lib.sent(message.id) > scan.cutoff then
+    -- A job that is about to become a dead letter must not seem lost to its waiter.
+    if Lib.sent(message.id) > scan.cutoff
+        or scan.shows_records and Expiry.keeps(scan.plan, message.origin)
+    then
         return kind.isolate(scan, message)
     elseif not Overrun.may_finish(scan.plan, message.id) then
         return EXPIRED
@@ -448,10 +455,20 @@ local function state_of(kind, scan, message)
 end
 
 
+local function show(kind, scan, message, state)
+    kind.show(scan, message)
+    Scan.show_retry(scan, message.token or '', message.deadline)
+
+    return state
+end
+
+
 -- One step; act(kind, scan, message, state, route) returns an outcome.
 -- The cursor is "[start@][batches read#]scan cursor".  It keeps the start,
--- because other searches change the stored one.
-local function step(plan, full_cursor, uuids, act, route)
+-- because other searches change the stored one.  In place of a scan cursor, a waiting get
+-- has "=" and the id under which it has found the message before.
+local function step(plan, has_progress, args, act, route)
+    local full_cursor, uuids = args.cursor, args.ids
     local start, rest = match(full_cursor, '^(%d+%-%d+)@(.*)$')
     local batches_read, cursor = match(rest or full_cursor, '^(%d+)#(.*)$')
 
@@ -461,7 +478,8 @@ local function step(plan, full_cursor, uuids, act, route)
         start = Moved.last_found(plan)
     end
 
-    local scan = Scan.open_scan(plan, 'i', cursor, #uuids)
+    local known_id = match(cursor, '^=(z?%d+%-%d+)$')
+    local scan = Scan.open_scan(plan, 'i', known_id and '' or cursor, #uuids, has_progress)
     local kind, outcomes = plan.fifo and fifo or standard, {}
 
     if not scan then                -- another queue has taken its name
@@ -471,13 +489,24 @@ local function step(plan, full_cursor, uuids, act, route)
     scan.original_ids, scan.indexes = {}, {}
     scan.found, scan.unpacked, scan.start = {}, 0, start
     scan.batches_read = tonumber(batches_read or 0)
+    scan.shows_records = act == show and plan.keeps_finished
 
     for index, uuid in ipairs(uuids) do
-        scan.original_ids[MessageId.original_id(uuid)] = true
-        scan.indexes[uuid], outcomes[index] = index, PENDING
+        if scan.shows_records and Scan.show_record(scan, uuid, true) then
+            outcomes[index] = FINISHED
+        else
+            scan.original_ids[MessageId.original_id(uuid)] = true
+            scan.indexes[uuid], outcomes[index] = index, PENDING
+        end
     end
 
-    kind.search(scan, Moved.classify(plan, uuids))
+    if known_id and scan.left > 0 then
+        kind.search(scan, { known_id })
+    end
+
+    if scan.left > 0 then
+        kind.search(scan, Moved.classify(plan, uuids))
+    end
 
     for _, message in ipairs(scan.found) do
         local state = state_of(kind, scan, message)
@@ -508,22 +537,17 @@ end
 -- receive reply with the messages of message_get.  Errors: as for redrive.
 -- Cost: one scan step, and O(log) for each message found or unpacked.
 local function search_handler(act)
-    return Records.with_plan(function(_, args, plan)
+    return with_queue(function(_, args, plan, has_progress)
         local destination, failure
             = Redrive.redrive_destination(plan, args.destination)
 
-        return failure or step(plan, args.cursor, args.ids, act,
+        return failure or step(plan, has_progress, args, act,
                                Redrive.redrive_router(plan, destination))
     end)
 end
 
 
-Lookup.message_get = search_handler(function(kind, scan, message, state)
-    kind.show(scan, message)
-    Scan.show_retry(scan, message.token or '', message.deadline)
-
-    return state
-end)
+Lookup.message_get = search_handler(show)
 
 
 Lookup.message_delete = search_handler(function(kind, scan, message)

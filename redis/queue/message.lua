@@ -8,13 +8,15 @@ local Groups = require('groups.groups')
 local Waits = require('retries.waits')
 local Expiry = require('queue.expiry')
 local Overrun = require('queue.overrun')
+local Finished = require('queue.finished')
 local call, min = redis.call, math.min
 
 
 -- Removes messages with all that points to them, but batches.  ids are message
 -- ids, raw the same as ids of the stream's entries: they differ for delayed
--- ones.  Returns how many there were.
-function Message.drop(p, stream, ids, raw)
+-- ones.  Returns how many there were.  state and failure are optional, for their records.
+function Message.drop(p, stream, ids, raw, state, failure)
+    local jobs = p.keeps_finished and Finished.describe(p, ids, state, failure)
     local n = call('XDEL', stream, unpack(raw))
 
     call('ZREM', p.f, unpack(ids))
@@ -26,6 +28,10 @@ function Message.drop(p, stream, ids, raw)
     if stream == p.z then
         call('ZREM', p.y, unpack(ids))
         Groups.free_slots(p, ids)
+    end
+
+    if jobs then
+        Finished.record(jobs)
     end
 
     return n
@@ -152,7 +158,7 @@ function Message.sweep(p, now, limit)
     gone.skipped = tonumber(h[3])
     gone.position = Overrun.read_position(p, h[4], h[5], gone.moves)
 
-    if not (batches or gone.moves) and call('ZCARD', p.f) == 0 then
+    if not (batches or gone.moves or p.keeps_finished) and call('ZCARD', p.f) == 0 then
         gone.n = call('XTRIM', p.m, 'MINID', '~', Lib.text(cutoff + 1), 'LIMIT',
                       '1000')
         left = left - gone.n

@@ -9,6 +9,8 @@ local match, sub, floor = string.match, string.sub, math.floor
 local LIMB = 65536
 local BASE32 = '0123456789abcdefghjkmnpqrstvwxyz'
 
+local hashes, remember_hash = Lib.bounded_cache(1000)       -- by "Q,G"
+
 
 -- left * right + addend, modulo 2^64.  Missing limbs are 0.
 local function multiply_add(left, right, addend)
@@ -56,17 +58,23 @@ local function mix(number)
 end
 
 
--- The UUID of the message with this origin, "Q,G,id".
-function MessageId.message_uuid(origin)
-    local queue_id, generation, id = match(origin, '^(%w+),(%d+),(.*)$')
-    local time, sequence = Lib.parts(id)
+local function hash_of(place)
+    local queue_id, generation = match(place, '^(.*),(.*)$')
     local queue = {}
 
     for digit in gmatch(queue_id, '.') do
         queue = multiply_add(queue, { 32 }, { find(BASE32, digit) - 1 })
     end
 
-    local hash = mix(xor_shifted(queue, mix({ tonumber(generation) }), 0))
+    return mix(xor_shifted(queue, mix({ tonumber(generation) }), 0))
+end
+
+
+-- The UUID of the message with this origin, "Q,G,id".
+function MessageId.message_uuid(origin)
+    local place, id = match(origin, '^(%w+,%d+),(.*)$')
+    local time, sequence = Lib.parts(id)
+    local hash = hashes[place] or remember_hash(place, hash_of(place))
     local high, delayed = floor(sequence / 4096), find(id, '^z') and 1 or 0
 
     return format('%08x-%04x-7%03x-%04x-%04x%04x%04x', floor(time / LIMB),

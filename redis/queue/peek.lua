@@ -1,11 +1,13 @@
 -- Peek: pages of messages, without receiving them.
 
 local Peek = ...
-local Fifo, Records = require('fifo.fifo'), require('queue.records')
+local Fifo = require('fifo.fifo')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Scan = require('queue.scan')
 local Waits = require('retries.waits')
 local Overrun = require('queue.overrun')
+local FinishedStore = require('queue.finished_store')
+local Progress = require('queue.progress')
 local call, find, format = redis.call, string.find, string.format
 local gmatch, match = string.gmatch, string.match
 local floor, max, min = math.floor, math.max, math.min
@@ -307,30 +309,46 @@ local function peek_waiting(scan)
 end
 
 
+local function show_finished(scan, member)
+    Scan.show_record(scan, match(member, '^%S*'))
+end
+
+
+local function peek_finished(scan)
+    if not scan.plan.keeps_finished then
+        Report.fail('NORECORDS', 'it keeps no finished jobs')
+    end
+
+    Scan.scan_index(scan, FinishedStore.index(scan.plan), '-inf',
+                    '(' .. Lib.text(-Scan.records_cutoff(scan)), show_finished)
+end
+
+
 -- peek: a page of the messages in one state.
 -- state: v visible, f in flight, w those of them that wait for a retry, r the others
--- of them, d delayed.
+-- of them, d delayed, e finished.
 -- limit is at most 100.  cursor is empty at the start and at the end.  For retries,
 -- see Scan.scan_results().  The packed part is a receive reply with count and first
 -- in every word, 0 if never received, and then the due time of a standard queue's
 -- delayed message.
--- Errors: NOQUEUE; LIMIT (invalid cursor).
+-- Errors: NOQUEUE; LIMIT (invalid cursor); NORECORDS.
 -- Cost: one scan step.
 function Peek.peek(root, args)
-    local plan = Records.find_plan(root, args[1])
+    local plan, has_progress = Progress.find_queue(root, args[1])
     local state, limit = args[2], tonumber(args[3])
 
     if not plan then
         return Report.noqueue()
     end
 
-    if not limit or not find(state, '^[vfwrd]$') then
+    if not limit or not find(state, '^[vfwrde]$') then
         return Report.wrong('peek')
     end
 
     local scan = Scan.open_scan(plan, state, args[4] or '',
-                                max(1, min(limit, 100)))
-    local peek = state == 'w' and peek_waiting or plan.fifo and peek_fifo
+                                max(1, min(limit, 100)), has_progress)
+    local peek = state == 'e' and peek_finished
+                 or state == 'w' and peek_waiting or plan.fifo and peek_fifo
                  or peek_standard
 
     if not scan then

@@ -15,6 +15,9 @@ local Totals, Waits = require('queue.totals'), require('retries.waits')
 local Expiry, RateLimit = require('queue.expiry'), require('queue.rate_limit')
 local Key, Lifetime = require('queue.key'), require('lib.lifetime')
 local KeyIndex = require('keyed.index')
+local Finished = require('queue.finished')
+local FinishedStore = require('queue.finished_store')
+local Progress = require('queue.progress')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 local find, match = string.find, string.match
 local sub, floor, max, min = string.sub, math.floor, math.max, math.min
@@ -83,10 +86,14 @@ end
 
 function Queue.unlink(p)
     call('UNLINK', unpack(p.keys))
-    call('UNLINK', Waits.key(p), Keys.exit_keys(p))
-    Lifetime.forget(p.root, Waits.key(p), p[Key.turns], p[Key.slots])
+    call('UNLINK', Waits.key(p), Progress.key(p), Keys.exit_keys(p))
+    Lifetime.forget(p.root, Waits.key(p), Progress.key(p), p[Key.turns], p[Key.slots])
     StoredReply.forget(p.root, p.q)
     KeyIndex.forget(p)
+
+    if p.keeps_finished then
+        Finished.forget(p)
+    end
 end
 
 
@@ -254,7 +261,8 @@ end
 -- Errors: NOQUEUE, NODLQ, DLQKIND, DLQSELF, ISFIFO (a deduplication window in a
 -- FIFO queue), NOTFIFO (content-based deduplication without a window), LIMIT
 -- (scheduled messages need a longer retention), FIFOFAIR and FIFOLIMIT (fg or gl
--- in a FIFO queue), NOTFAIR (fg is turned off, but gl stays).
+-- in a FIFO queue), NOTFAIR (fg is turned off, but gl stays), NOPRIORITY and NORECORDS
+-- (pr or fr in a FIFO queue).
 -- Cost: O(fields).
 Queue.queue_update = Queue.with_settings(function(root, args, p, s)
     if #args % 2 == 0 then
@@ -310,8 +318,14 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
         Deduplication.window_changed(p)
     end
 
-    if new.fg ~= s.fg or new.gl ~= s.gl then
+    if new.fg ~= s.fg or new.gl ~= s.gl or new.pr ~= s.pr then
         GroupRepair.settings_changed(p, now)
+    end
+
+    if new.fr ~= s.fr and new.fr == '0' then
+        Finished.forget(p)
+    elseif new.fr ~= s.fr then
+        FinishedStore.retention_changed(p)
     end
 
     if new.rl ~= s.rl then

@@ -29,6 +29,8 @@
 --     FIFO c                 Sequence numbers restart (not reported).
 --     FIFO y                 The delayed count is wrong (not reported).
 --     ra, rx                 The queue's replies are lost (not reported).
+--     fh, fx, fb, fo, pg     Records of finished jobs, or progress, may be lost
+--                            (not reported).
 --     i, j, w                Deduplication ids and idempotency keys are
 --                            forgotten (not reported).
 --     jk                     Job keys are forgotten, and their messages stay

@@ -52,7 +52,7 @@ end
 -- Whether a lease changes more than deadlines, which a batch cannot record.
 function Retry.changes_records(lease)
     return lease.delays or lease.has_failed or lease.is_fatal
-           or lease.is_unattempted
+           or lease.is_unattempted or lease.progress
 end
 
 

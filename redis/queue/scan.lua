@@ -15,6 +15,9 @@ local Fifo = require('fifo.fifo')
 local Reason, Reply = require('queue.reason'), require('queue.reply')
 local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local Packed = require('backlog.packed')
+local Progress = require('queue.progress')
+local Finished = require('queue.finished')
+local FinishedStore = require('queue.finished_store')
 local append_pair, call, format = Lib.append_pair, redis.call, string.format
 local match, concat = string.match, table.concat
 local max, min = math.max, math.min
@@ -27,10 +30,11 @@ local CURSOR = '^(%w+) (%d+) (%a) (%d) (%-?%d+) (%d+)%-(%d+) (.*)$'
 
 -- Returns a scan that stops after limit results, 400 reads or 4 MiB, or
 -- nothing if the cursor is not from a scan of this queue with this label.
-function Scan.open_scan(plan, label, cursor, limit)
+-- has_progress is that of Progress.find_queue().
+function Scan.open_scan(plan, label, cursor, limit, has_progress)
     local scan = { plan = plan, label = label, now = Context.now(), left = limit,
                    reads = 0, bytes = 0, phase = 0, from = { phase = 0 },
-                   words = {}, values = {}, retries = {} }
+                   words = {}, values = {}, retries = {}, has_progress = has_progress }
 
     scan.cutoff = Expiry.is_suspended(plan) and 0 or scan.now - plan.ret
 
@@ -195,7 +199,7 @@ function Scan.show_entry(scan, id, entry, count, first, due)
                                   .. ((due or 0) > scan.now
                                       and ':' .. Lib.text(due) or '')
                                   .. Reply.add_message(scan.values, entry[2])
-    scan.left = scan.left - 1
+    scan.left, scan.shown_id = scan.left - 1, id
 
     if Context.has_packed then
         scan.bytes = scan.bytes + Packed.expansion(entry[2][2])
@@ -210,7 +214,7 @@ function Scan.show_value(scan, group, sequence, value, count, first)
     scan.words[#scan.words + 1] = concat({ group.gid, number, number, count,
                                            first }, ':')
     append_pair(values, group.name, value)
-    scan.left = scan.left - 1
+    scan.left, scan.shown_id = scan.left - 1, Fifo.field(group, sequence)
 
     if Context.has_packed then
         scan.bytes = scan.bytes + Fifo.unpacked_size(value) - #value
@@ -218,15 +222,52 @@ function Scan.show_value(scan, group, sequence, value, count, first)
 end
 
 
--- Adds what a token field says about retries to the message that was added last.
+local function add_details(scan, kind, number, failure)
+    scan.retries[#scan.retries + 1] = format('%d %s%.0f %s\n', #scan.words - 1, kind, number,
+                                             failure)
+end
+
+
+-- The finish time up to which records have expired.
+function Scan.records_cutoff(scan)
+    scan.records_cutoff = scan.records_cutoff or scan.now - FinishedStore.retention(scan.plan)
+
+    return scan.records_cutoff
+end
+
+
+-- Adds a finished job's record to the scan's results, with its reply as the body.  Returns
+-- whether it has one.
+function Scan.show_record(scan, uuid, with_reply)
+    local record = Finished.read(scan.plan, uuid)
+
+    if not record or record.time <= Scan.records_cutoff(scan) then
+        return false
+    end
+
+    local reply = with_reply and FinishedStore.read_reply(scan.plan, uuid)
+
+    Scan.show_entry(scan, '0-0', { '', { 'b', reply or '', 'a', record.attributes,
+                                         'o', record.origin } }, record.count, '0')
+    add_details(scan, record.state, record.time, record.failure)
+    count_read(scan, #record.attributes + #record.failure)
+
+    return true
+end
+
+
+-- Adds the progress and the retry of a token field to the message that was added last.
 function Scan.show_retry(scan, token_field, deadline)
     local field = TokenField.parse(token_field)
     local is_waiting = Retry.waiting_since(field, deadline, scan.now)
+    local progress = scan.has_progress and Progress.read(scan.plan, scan.shown_id, field.token)
+
+    if progress then
+        add_details(scan, 'p', progress, '')
+    end
 
     if is_waiting or field.failure then
-        scan.retries[#scan.retries + 1] = format(
-            '%d %.0f %s\n', #scan.words - 1, is_waiting and deadline or 0,
-            Reason.unpack(field.failure or ''))
+        add_details(scan, '', is_waiting and deadline or 0, Reason.unpack(field.failure or ''))
         scan.bytes = scan.bytes + #token_field
     end
 end
@@ -234,10 +275,11 @@ end
 
 -- Returns the results: the retries, then the elements of a receive reply.  The
 -- retries have a line for each message that has failed or waits: its index, its
--- next attempt (ms; 0: none) and its last failure, escaped for JSON.
+-- next attempt (ms; 0: none) and its last failure, escaped for JSON.  In place of the next
+-- attempt, a line can have "p" and the progress, or a record's state and finish time.
 function Scan.scan_results(scan)
     local plan = scan.plan
-    local time = (plan.fifo and 'f' or '') .. Lib.text(scan.now)
+    local time = (plan.fifo and 'f' or plan.keeps_finished and 'k' or '') .. Lib.text(scan.now)
 
     return concat(scan.retries), plan.q, plan.number, 0, -1,
            concat({ time, unpack(scan.words) }, ' '), unpack(scan.values)

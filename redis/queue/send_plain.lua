@@ -67,8 +67,8 @@ local function handler(has_header, read_state)
         local is_fast = queue and not (queue.fifo or queue.cbd)
                         and (queue.delay == '0'
                              or not Admission.outlasts_retention(queue, queue.delay))
-        local group_limit = is_fast and fields[3]
-                            and Settings.options(fields[3]).group_limit
+        local options = is_fast and fields[3] and Settings.options(fields[3])
+        local group_limit = options and options.group_limit
         local room = is_fast and fields[2] and Admission.room(queue, fields[2])
         local must_announce = is_fast and not queue.due
         local has_waiters = is_fast and queue.waits
@@ -77,7 +77,8 @@ local function handler(has_header, read_state)
 
         for index = 1, #requests do
             local request, first, attributes = requests[index], 3, ''
-            local longest, reserve, needs_fair, packing = NUMBER[request[2]], nil, nil, nil
+            local longest = NUMBER[request[2]]
+            local reserve, needs_fair, priority, packing
 
             if has_header then
                 first = 5 + 2 * (NUMBER[request[3]] or 0)
@@ -88,6 +89,8 @@ local function handler(has_header, read_state)
                         reserve = true
                     elseif request[at] == 'needs_fair' then
                         needs_fair = true
+                    elseif request[at] == 'priority' then
+                        priority = request[at + 1]
                     else
                         packing = Packing.read(request[at + 1], queue)
                     end
@@ -95,7 +98,8 @@ local function handler(has_header, read_state)
             end
 
             if is_fast and request[first] and longest and longest <= queue.limit
-                and (group_limit or not needs_fair)
+                and (not needs_fair or options and options.is_fair)
+                and (not priority or options and options.has_priorities)
                 and not (packing and Packing.is_involved(queue, packing))
             then
                 local problem = (reserve or Context.limit) and SendStandard.check_memory(
@@ -107,7 +111,7 @@ local function handler(has_header, read_state)
                 end
 
                 if group_limit and not (turns or problem) then
-                    turns = SendStandard.open_groups(queue, group_limit, fields)
+                    turns = SendStandard.open_groups(queue, group_limit, fields, priority)
                 end
 
                 request.reply = problem or queue.head .. Append.bodies(
@@ -132,7 +136,7 @@ local function handler(has_header, read_state)
 
                 serve_in_sequence(target, {
                     longest = longest, reserve = reserve, needs_fair = needs_fair,
-                    packing = packing
+                    priority = priority, packing = packing
                 }, request, first, attributes)
             end
         end

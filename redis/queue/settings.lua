@@ -33,9 +33,9 @@ end
 -- copy       The state hash has the same field, unless the value is the default.
 --            The copy restores a lost settings hash.  A hot path reads it in the
 --            HMGET that it runs anyway, and takes false for the default.
--- option     The copy is this part of the state field op, "PA:RP:FG:GL:RL".  The
---            field is absent if all options have their defaults.  Empty parts at
---            its end are omitted, or older nodes would keep rewriting it.
+-- option     The copy is this part of the state field op, "PA:RP:FG:GL:RL:PR".  The
+--            field is absent if all options have their defaults.  Defaults after
+--            GL are empty or omitted, or older nodes would keep rewriting it.
 -- field      An option's name in the result of Settings.options().
 -- decode     Converts an option's string for that result.
 -- pattern    Every value but the default matches it.
@@ -70,6 +70,9 @@ local LIST = {
     -- the rate limit of pull receives: "MESSAGES,PERIOD,BURST"
     { name = 'rl', text = true, default = '', option = 5,
       pattern = '^[1-9]%d*,[1-9]%d*,[1-9]%d*$', field = 'rate', decode = Rate.parse },
+    { name = 'fr', default = '0', copy = true },    -- retention of finished jobs, s
+    { name = 'pr', option = 6, default = '0', pattern = '^1$',
+      field = 'has_priorities', decode = is_on },
 }
 
 -- The values of oe, which is 0 if unset.  It stays when the dead-letter queue is
@@ -125,7 +128,7 @@ end
 
 -- Returns the options in the state field op, which may be false.  Calls share the
 -- result, so they must not change it.  Its group_limit is max_per_group, or false
--- if the queue is not fair.
+-- if the queue has neither fair groups nor priorities, whose levels are groups.
 function Settings.options(packed)
     local options = known_options[packed]
 
@@ -140,8 +143,8 @@ function Settings.options(packed)
                                                 or setting.default)
     end
 
-    options.group_limit = (options.has_fair_groups or options.max_per_group > 0)
-                          and options.max_per_group
+    options.is_fair = options.has_fair_groups or options.max_per_group > 0
+    options.group_limit = (options.is_fair or options.has_priorities) and options.max_per_group
 
     return remember_options(packed or false, options)
 end
@@ -173,8 +176,10 @@ local function pack_options(record)
     local values, needed = {}, false
 
     for index, setting in ipairs(OPTIONS) do
-        values[index] = record[setting.name]
-        needed = needed or values[index] ~= setting.default
+        local is_default = record[setting.name] == setting.default
+
+        values[index] = is_default and index > BY_NAME.gl.option and '' or record[setting.name]
+        needed = needed or not is_default
     end
 
     return needed and match(concat(values, ':'), '^(.-):*$')
@@ -274,12 +279,14 @@ function Settings.can_update(name, value)
 end
 
 
--- Returns an error if a queue cannot have a record's group settings.  previous
+-- Returns an error if a queue cannot have a record's settings.  previous
 -- is the record before an update.
 function Settings.check_groups(record, previous)
     if record.kind == 'fifo' then
         return record.gl ~= '0' and Report.err('FIFOLIMIT', 'it is a FIFO queue')
                or record.fg ~= '0' and Report.err('FIFOFAIR', 'it is a FIFO queue')
+               or record.pr ~= '0' and Report.err('NOPRIORITY', 'it is a FIFO queue')
+               or record.fr ~= '0' and Report.err('NORECORDS', 'it is a FIFO queue')
     end
 
     return previous and previous.fg == '1' and record.fg == '0'

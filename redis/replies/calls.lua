@@ -16,6 +16,7 @@ local Ack, Entry = require('queue.ack'), require('queue.entry')
 local Keys, Receipt = require('queue.keys'), require('queue.receipt')
 local StoredReply = require('replies.stored')
 local Overrun = require('queue.overrun')
+local Finished = require('queue.finished')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 
 -- States, as in ngx_queues_store_reply.h.
@@ -127,7 +128,8 @@ function ReplyCalls.settle(queue, place, text, remove)
 end
 
 
-local function acknowledge(root, lease, now)
+-- If the queue keeps finished jobs, it adds the job to that list.
+local function acknowledge(root, lease, now, finished)
     local queue = Receipt.open(root, lease.queue, lease.generation, now)
 
     if not queue then
@@ -138,9 +140,15 @@ local function acknowledge(root, lease, now)
         return REJECTED
     end
 
+    local collect = queue.keeps_finished and function(jobs)
+        for _, job in ipairs(jobs) do
+            job.reply, finished[#finished + 1] = not job.sender_owns_reply and lease.reply, job
+        end
+    end
+
     return ReplyCalls.settle(queue, lease.spot, lease.reply, function()
         return Ack.ack(root, { lease.queue, lease.generation, lease.token,
-                               lease.spot }, now) == DONE
+                               lease.spot }, now, collect) == DONE
     end) and DONE or STALE
 end
 
@@ -150,15 +158,17 @@ end
 -- That message stays in flight.
 -- Cost: that of ack, and the size of the messages and replies.
 function ReplyCalls.reply_ack(root, args)
-    local results, now = {}, Context.now()
+    local results, finished, now = {}, {}, Context.now()
 
     for _, lease in ipairs(args.leases) do
         Report.check_record(Keys.queue(root, lease.queue), 'queue')
     end
 
     for index, lease in ipairs(args.leases) do
-        results[index] = acknowledge(root, lease, now)
+        results[index] = acknowledge(root, lease, now, finished)
     end
+
+    Finished.record(finished)
 
     return table.concat(results)
 end

@@ -23,6 +23,7 @@ local Ack, Dead = require('queue.ack'), require('queue.dead')
 local Key, Records = require('queue.key'), require('queue.records')
 local Message, Receipt = require('queue.message'), require('queue.receipt')
 local History, Totals = require('queue.sqs_history'), require('queue.totals')
+local Finished = require('queue.finished')
 local call, find, match = redis.call, string.find, string.match
 local concat = table.concat
 
@@ -72,7 +73,7 @@ local function delete_dead_letter(queue, id)
     Message.can_drop(target)
 
     local removed = Message.drop(target, target[Key.messages], { entry_id },
-                                 { entry_id })
+                                 { entry_id }, Finished.DELETED)
 
     Totals.lose(target, 'rd', removed)
 

@@ -238,6 +238,11 @@ const ngx_queues_api_family_t
           ngx_string("counter"),
           ngx_string("Delivery attempts that failed since the queue was "
                      "created or purged.") },
+    [NGX_QUEUES_API_QUEUE_FINISHED_DROPPED] =
+        { ngx_string("queues_queue_finished_dropped_total"),
+          ngx_string("counter"),
+          ngx_string("Records of finished jobs that were dropped early or not "
+                     "stored, for lack of memory.") },
     [NGX_QUEUES_API_QUEUE_PUSH_FAILING] =
         { ngx_string("queues_queue_push_failing"), ngx_string("gauge"),
           ngx_string("1 if the queue's last push delivery failed, or no node "

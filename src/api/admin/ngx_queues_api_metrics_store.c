@@ -84,6 +84,11 @@ ngx_queues_api_metrics_queue(ngx_queues_api_samples_t *samples,
                               labels, 3, queue->push_failing);
     }
 
+    if (queue->finished_dropped >= 0) {
+        ngx_queues_api_sample(&samples[NGX_QUEUES_API_QUEUE_FINISHED_DROPPED],
+                              NULL, labels, 3, queue->finished_dropped);
+    }
+
     if (queue->paused < 0) {            /* a Pub/Sub subscription */
         return;
     }

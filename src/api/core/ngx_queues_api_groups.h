@@ -1,5 +1,5 @@
 
-/* The attributes of message groups and job keys on standard queues. */
+/* The attributes of message groups, job keys and priorities on standard queues. */
 
 #ifndef _NGX_QUEUES_API_GROUPS_H_INCLUDED_
 #define _NGX_QUEUES_API_GROUPS_H_INCLUDED_
@@ -10,6 +10,8 @@
 
 #define NGX_QUEUES_API_GROUP_ATTRIBUTE  "ezgh.groupId"
 #define NGX_QUEUES_API_KEY_ATTRIBUTE    "ezgh.key"
+
+#define NGX_QUEUES_API_PRIORITY_ATTRIBUTE  "ezgh.priority"
 
 #define NGX_QUEUES_API_GROUP_RULE                                             \
     "\"group_id=\" needs a queue with \"fifo\" or \"fair_groups=on\""

@@ -13,7 +13,6 @@
 #define NGX_QUEUES_API_SKIPPING  1000
 
 
-static ngx_msec_t ngx_queues_api_wait_limit(ngx_queues_api_t *api);
 static ngx_int_t ngx_queues_api_wait_try(ngx_queues_http_op_t *op);
 static void ngx_queues_api_wait_first(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
@@ -64,7 +63,7 @@ ngx_queues_api_wait_due(ngx_queues_api_t *api,
 
 /* a long poll ends, as if it had timed out, when its token expires */
 
-static ngx_msec_t
+ngx_msec_t
 ngx_queues_api_wait_limit(ngx_queues_api_t *api)
 {
     int64_t      seconds;

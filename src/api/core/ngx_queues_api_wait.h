@@ -130,6 +130,9 @@ void ngx_queues_api_claims_cut(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result, ngx_uint_t max,
     ngx_queues_store_received_t *rest);
 
+/* The ms until the request's token expires, or NGX_TIMER_INFINITE. */
+ngx_msec_t ngx_queues_api_wait_limit(ngx_queues_api_t *api);
+
 
 #pragma GCC visibility pop
 

@@ -357,6 +357,13 @@ ngx_queues_api_declared_groups(ngx_queues_api_declared_t *declared)
                "standard queue";
     }
 
+    if (declared->fifo && (declared->settings.priorities == 1
+                           || declared->settings.finished_retention > 0))
+    {
+        return "\"priorities=on\" and \"finished_retention=\" need a standard "
+               "queue";
+    }
+
     /* a stored limit would make Redis reject the update */
 
     if (declared->settings.fair_groups == 0) {

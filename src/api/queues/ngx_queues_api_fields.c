@@ -1,7 +1,7 @@
 
 /* Field types and errors that the routes of the Queues API share. */
 
-#include "ngx_queues_api_queues.h"
+#include "ngx_queues_api_messages.h"
 
 
 ngx_int_t
@@ -81,4 +81,14 @@ ngx_queues_api_no_fields(ngx_queues_api_t *api)
     static const ngx_queues_api_field_t  none[] = { ngx_queues_api_null_field };
 
     return ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, none, NULL);
+}
+
+
+ngx_int_t
+ngx_queues_api_read_handle(ngx_queues_api_input_t *in, void *member)
+{
+    *(ngx_str_t *) member = in->value.raw;
+
+    return in->value.type == NGX_QUEUES_BASE_JSON_STRING
+           ? NGX_OK : ngx_queues_api_reject(in, "must be a string");
 }

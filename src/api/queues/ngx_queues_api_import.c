@@ -56,6 +56,7 @@ static const ngx_queues_api_field_t  ngx_queues_api_imported_fields[] = {
     { .name = ngx_string("firstReceivedAt") },
     { .name = ngx_string("nextAttemptAt") },
     { .name = ngx_string("lastFailure") },
+    { .name = ngx_string("progress") },
     { .name = ngx_string("receiptHandle") },
     { .name = ngx_string("seq") },
     { .name = ngx_string("state") },
@@ -145,6 +146,11 @@ ngx_queues_api_import_item(ngx_queues_api_input_t *item, void *data)
                != NGX_OK))
     {
         return NGX_ERROR;
+    }
+
+    if (message->has_priority && (message->group.len || in.exported.group.len)) {
+        return ngx_queues_api_reject(&in.attributes, "cannot have "
+                                     "\"ezgh.priority\" in a message with a group");
     }
 
     /* a received message has lost its key, which a later one may have */

@@ -515,6 +515,8 @@ ngx_queues_api_import_attributes(ngx_queues_api_input_t *in,
             }
 
             ngx_queues_api_member_write(&out, member);
+            message->has_priority |= ngx_queues_text_is(&member->name,
+                                            NGX_QUEUES_API_PRIORITY_ATTRIBUTE);
             *base64 |= ngx_queues_text_is(&member->name,
                                           NGX_QUEUES_BASE_ENCODING);
         }

@@ -123,6 +123,13 @@ ngx_queues_api_import_is_id(ngx_http_request_t *r, ngx_str_t *value)
 
 
 static ngx_uint_t
+ngx_queues_api_import_is_priority(ngx_http_request_t *r, ngx_str_t *value)
+{
+    return value->len == 1 && ngx_atoi(value->data, 1) > 0;
+}
+
+
+static ngx_uint_t
 ngx_queues_api_import_is_trace(ngx_http_request_t *r, ngx_str_t *value)
 {
     return value->len && value->len <= NGX_QUEUES_API_ATTRIBUTE_VALUE
@@ -177,6 +184,8 @@ static const ngx_queues_api_import_rule_t  ngx_queues_api_import_rules[] = {
       .rule = "must be 1 to 128 printable ASCII characters" },
     { ngx_string(NGX_QUEUES_API_KEY_ATTRIBUTE), ngx_queues_api_import_is_id,
       .rule = "must be 1 to 128 printable ASCII characters" },
+    { ngx_string(NGX_QUEUES_API_PRIORITY_ATTRIBUTE),
+      ngx_queues_api_import_is_priority, .rule = "must be a digit from 1 to 9" },
     { ngx_string("ezgh.traceHeader"), ngx_queues_api_import_is_trace,
       .rule = "must be 1 to 1024 bytes of text" },
     { ngx_string("ezgh.deadLetterReason"), ngx_queues_api_import_is_reason,

@@ -53,9 +53,12 @@ ngx_queues_api_read_job_key(ngx_queues_api_input_t *key,
     } else if (ngx_queues_api_value_is(if_exists, "keep")) {
         message->if_exists = NGX_QUEUES_IF_EXISTS_KEEP;
 
+    } else if (ngx_queues_api_value_is(if_exists, "keepUnfinished")) {
+        message->if_exists = NGX_QUEUES_IF_EXISTS_KEEP_UNFINISHED;
+
     } else {
-        return ngx_queues_api_reject(if_exists,
-                                     "must be \"replace\" or \"keep\"");
+        return ngx_queues_api_reject(if_exists, "must be \"replace\", \"keep\" "
+                                     "or \"keepUnfinished\"");
     }
 
     if (ngx_queues_api_attribute_add(key->api->op->request->pool,

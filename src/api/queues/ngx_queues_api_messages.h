@@ -16,6 +16,7 @@
 #define NGX_QUEUES_API_ATTRIBUTES_MAX  10
 #define NGX_QUEUES_API_ATTRIBUTE_NAME  128
 #define NGX_QUEUES_API_ATTRIBUTE_VALUE 1024
+#define NGX_QUEUES_API_PRIORITY_MAX    9
 #define NGX_QUEUES_API_ID_MAX          NGX_QUEUES_STORE_JOB_KEY_MAX
 
 #define NGX_QUEUES_API_NO_FIFO_KEYS    "is not allowed in a FIFO queue"
@@ -88,6 +89,13 @@ void ngx_queues_api_sent_write(ngx_queues_json_t *out,
 /* Writes a message's members; handle is its receipt handle, or NULL. */
 void ngx_queues_api_message_write(ngx_queues_json_t *out,
     ngx_queues_store_message_t *message, ngx_str_t *handle);
+
+/* Writes the members of a finished job's record, apart from its id. */
+void ngx_queues_api_record_write(ngx_queues_json_t *out,
+    ngx_queues_store_message_t *record);
+
+/* The name of an ngx_queues_store_lookup_outcome_e that is a state. */
+const char *ngx_queues_api_state_name(u_char state);
 
 /*
  * Starts a response with the array "messages", and leaves its object open.

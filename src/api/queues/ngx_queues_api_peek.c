@@ -1,5 +1,5 @@
 
-/* Access to messages without a receive: peek, and get and delete by id. */
+/* Peek: pages of messages, without a receive. */
 
 #include "ngx_queues_api_messages.h"
 #include "ngx_queues_api_search.h"
@@ -13,10 +13,11 @@
     ngx_queues_base_base64url_length(NGX_QUEUES_STORE_CURSOR_MAX)
 
 
-static const char *
+const char *
 ngx_queues_api_state_name(u_char state)
 {
     return state == NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT ? "inFlight"
+           : state == NGX_QUEUES_STORE_LOOKUP_FINISHED ? "finished"
            : state == NGX_QUEUES_STORE_LOOKUP_RETRYING ? "retrying"
            : state == NGX_QUEUES_STORE_LOOKUP_RUNNING ? "running"
            : state == NGX_QUEUES_STORE_LOOKUP_DELAYED ? "delayed" : "visible";
@@ -42,6 +43,15 @@ ngx_queues_api_peek_done(ngx_queues_api_t *api,
 
     u_char             token[NGX_QUEUES_API_PEEK_TOKEN_MAX];
     ngx_queues_json_t  out;
+
+    static const ngx_str_t  state = ngx_string("state");
+
+    if (result->code == NGX_QUEUES_STORE_NO_RECORDS) {
+        ngx_queues_api_invalid_input(api, "query parameter", &state,
+                                     "can be \"finished\" only for a queue with "
+                                     "finishedRetentionSeconds");
+        return;
+    }
 
     if (result->code == NGX_QUEUES_STORE_LIMIT) {
         ngx_queues_api_peek_bad_token(api);
@@ -82,7 +92,7 @@ ngx_queues_api_peek(ngx_queues_api_t *api)
 
     static u_char  states[] = {
         NGX_QUEUES_STORE_LOOKUP_VISIBLE, NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT,
-        NGX_QUEUES_STORE_LOOKUP_RUNNING,
+        NGX_QUEUES_STORE_LOOKUP_RUNNING, NGX_QUEUES_STORE_LOOKUP_FINISHED,
         NGX_QUEUES_STORE_LOOKUP_RETRYING, NGX_QUEUES_STORE_LOOKUP_DELAYED, '\0'
     };
 
@@ -115,7 +125,8 @@ ngx_queues_api_peek(ngx_queues_api_t *api)
     if (*letter == '\0') {
         ngx_queues_api_invalid_input(api, "query parameter", &names[1],
                                      "must be \"visible\", \"inFlight\", "
-                                     "\"running\", \"retrying\" or \"delayed\"");
+                                     "\"running\", \"retrying\", \"delayed\" or "
+                                     "\"finished\"");
         return;
     }
 
@@ -136,93 +147,4 @@ ngx_queues_api_peek(ngx_queues_api_t *api)
     ngx_queues_api_await(api, ngx_queues_api_peek_done,
         ngx_queues_store_peek(&api->root, &peek, ngx_queues_api_queue_done,
                               api));
-}
-
-
-static void
-ngx_queues_api_lookup_missing(ngx_queues_api_t *api)
-{
-    ngx_str_t  id;
-
-    id = ngx_queues_api_capture(api, "messageId");
-
-    ngx_queues_api_error(api, NGX_QUEUES_API_MESSAGE_NOT_FOUND, NULL,
-                         "The queue has no message \"%V\". It may have been "
-                         "acknowledged, moved or deleted, or have expired.",
-                         &id);
-}
-
-
-static void
-ngx_queues_api_lookup_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_search_t *search = api->data;
-    ngx_queues_store_lookup_t *lookup = &search->lookup;
-    ngx_queues_store_scan_t *scan = result->reply;
-
-    ngx_queues_json_t            out;
-    ngx_queues_store_message_t  *message;
-
-    if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_store_error(api, result);
-        return;
-    }
-
-    if (ngx_queues_store_lookup_advance(lookup, scan) == NGX_AGAIN) {
-        ngx_queues_api_search_step(api, search);
-        return;
-    }
-
-    if (lookup->outcomes[0] == NGX_QUEUES_STORE_LOOKUP_DONE) {
-        api->op->note->messages = 1;
-        ngx_queues_api_answer(api, NGX_HTTP_NO_CONTENT, NULL, NULL);
-        return;
-    }
-
-    if (scan->received.nmessages == 0) {
-        ngx_queues_api_lookup_missing(api);
-        return;
-    }
-
-    message = scan->received.messages;
-
-    ngx_queues_api_begin(api, &out, ngx_queues_store_message_hint(message));
-    ngx_queues_api_message_write(&out, message, NULL);
-    ngx_queues_json_cstring(&out, "state",
-                            ngx_queues_api_state_name(lookup->outcomes[0]));
-
-    api->op->note->messages = 1;
-
-    (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
-}
-
-
-void
-ngx_queues_api_lookup(ngx_queues_api_t *api)
-{
-    ngx_str_t                   id;
-    ngx_queues_api_search_t    *search;
-    ngx_queues_store_lookup_t  *lookup;
-
-    search = ngx_queues_api_context(api, sizeof(ngx_queues_api_search_t));
-    if (search == NULL) {
-        return;
-    }
-
-    lookup = &search->lookup;
-    lookup->function = (api->route->method == NGX_HTTP_DELETE)
-                       ? &ngx_queues_store_message_delete_function
-                       : &ngx_queues_store_message_get_function;
-
-    id = ngx_queues_api_capture(api, "messageId");
-
-    if (ngx_queues_store_lookup_add(lookup, &id) != NGX_OK) {
-        ngx_queues_api_lookup_missing(api);
-        return;
-    }
-
-    api->reply = ngx_queues_api_lookup_done;
-
-    ngx_queues_api_search_step(api, search);
 }

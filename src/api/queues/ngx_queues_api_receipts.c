@@ -59,6 +59,7 @@ typedef struct {
     ngx_str_t                      reason;
     ngx_uint_t                     attempted;
     ngx_str_t                      reply;
+    ngx_str_t                      progress;    /* as the store's reason */
 } ngx_queues_api_entry_t;
 
 
@@ -145,7 +146,7 @@ ngx_queues_api_receipt_add(ngx_queues_api_t *api,
 
     ngx_queues_api_receipt_of(receipt, &handle);
     receipt->visibility = entry->visibility;
-    receipt->reason = entry->reason;
+    receipt->reason = entry->progress.len ? entry->progress : entry->reason;
     receipt->reply = entry->reply;
 
     group->index[group->n++] = index;
@@ -287,16 +288,6 @@ ngx_queues_api_receipts_start(ngx_queues_api_t *api,
 }
 
 
-ngx_int_t
-ngx_queues_api_read_handle(ngx_queues_api_input_t *in, void *member)
-{
-    *(ngx_str_t *) member = in->value.raw;
-
-    return in->value.type == NGX_QUEUES_BASE_JSON_STRING
-           ? NGX_OK : ngx_queues_api_reject(in, "must be a string");
-}
-
-
 static ngx_int_t
 ngx_queues_api_read_reason(ngx_queues_api_input_t *in, void *member)
 {
@@ -354,6 +345,37 @@ ngx_queues_api_read_attempted(ngx_queues_api_input_t *in, void *member)
 }
 
 
+/* Its field follows "attempted" in the table. */
+
+static ngx_int_t
+ngx_queues_api_read_progress(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_str_t *text = member;
+    ngx_queues_api_entry_t *entry = in->target;
+
+    int64_t  percent;
+
+    if (ngx_queues_api_read_integer(in, &percent) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (entry->reason.len) {
+        return ngx_queues_api_reject(in, "cannot be combined with \"reason\" or "
+                                     "\"attempted\": false");
+    }
+
+    text->data = ngx_queues_api_pcalloc(in->api, sizeof("%100"));
+    if (text->data == NULL) {
+        return NGX_ERROR;
+    }
+
+    text->len = ngx_sprintf(text->data, NGX_QUEUES_STORE_PROGRESS, percent)
+                - text->data;
+
+    return NGX_OK;
+}
+
+
 /* Its field follows "reason" and "attempted" in the table. */
 
 static ngx_int_t
@@ -387,7 +409,7 @@ ngx_queues_api_read_entry(ngx_queues_api_input_t *item, void *data)
         return NGX_ERROR;
     }
 
-    if (entry.reason.len) {
+    if (entry.reason.len || entry.progress.len) {
         ctx->call = ngx_queues_store_report_failure;
     }
 
@@ -466,6 +488,8 @@ ngx_queues_api_visibility(ngx_queues_api_t *api)
         NGX_QUEUES_API_REASON_FIELD,
         ngx_queues_api_field("attempted", ngx_queues_api_read_attempted,
                              ngx_queues_api_entry_t, attempted),
+        ngx_queues_api_field("progress", ngx_queues_api_read_progress,
+                             ngx_queues_api_entry_t, progress, .max = 100),
         ngx_queues_api_field("visibilityTimeoutSeconds",
                              ngx_queues_api_read_visibility,
                              ngx_queues_api_entry_t, visibility,

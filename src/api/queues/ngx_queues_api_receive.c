@@ -429,6 +429,11 @@ ngx_queues_api_message_write(ngx_queues_json_t *out,
 
     ngx_queues_json_printed(out, "messageId", id, id + sizeof(id));
 
+    if (message->finished) {
+        ngx_queues_api_record_write(out, message);
+        return;
+    }
+
     if (handle) {
         ngx_queues_json_escaped(out, "receiptHandle", handle);
     }
@@ -450,6 +455,10 @@ ngx_queues_api_message_write(ngx_queues_json_t *out,
 
     if (message->failure.len) {
         ngx_queues_json_escaped(out, "lastFailure", &message->failure);
+    }
+
+    if (message->has_progress) {
+        ngx_queues_json_uint(out, "progress", message->progress);
     }
 
     if (message->first) {
@@ -515,6 +524,10 @@ ngx_queues_api_messages_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     }
 
     ngx_queues_json_end_array(out);
+
+    if (key && received->keeps_finished) {
+        ngx_queues_json_bool(out, "keepsFinished", 1);
+    }
 
     api->op->note->messages = n;
 

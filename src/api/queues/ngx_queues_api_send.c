@@ -19,6 +19,7 @@ typedef struct {
     int64_t                     query_delay; /* or -1 */
     ngx_uint_t                  has_job_keys;
     ngx_uint_t                  replaces;
+    ngx_str_t                   priority;    /* the store's option */
 
     /* only with groups, since the other kind of queue may have to be tried */
     ngx_queues_store_send_t    *messages;
@@ -28,6 +29,7 @@ typedef struct {
     ngx_queues_api_fault_t      if_fifo;
     ngx_queues_api_fault_t      if_standard;
     ngx_queues_api_fault_t      if_not_fair;
+    ngx_queues_api_fault_t      if_no_priorities;
     ngx_queues_api_fault_t      if_no_window;
     ngx_queues_api_fault_t      if_not_by_content;
 } ngx_queues_api_send_t;
@@ -65,6 +67,18 @@ ngx_queues_api_send_faults(ngx_queues_api_send_t *send, ngx_uint_t i,
             ngx_queues_api_send_fault(&send->if_fifo, i, "key",
                                       NGX_QUEUES_API_NO_FIFO_KEYS);
         }
+    }
+
+    if (message->has_priority && exported) {
+        ngx_str_set(&send->priority, "imported");
+
+    } else if (message->has_priority) {
+        ngx_str_set(&send->priority, "required");
+        ngx_queues_api_send_fault(&send->if_no_priorities, i, "priority",
+                                  "can be above 0 only for a standard queue "
+                                  "with \"priorities\": true");
+        ngx_queues_api_send_fault(&send->if_fifo, i, "priority",
+                                  send->if_no_priorities.rule);
     }
 
     if (message->group.len) {
@@ -152,6 +166,7 @@ ngx_queues_api_send_error(ngx_queues_api_t *api,
             : code == NGX_QUEUES_STORE_IS_FIFO ? &send->if_fifo
             : code == NGX_QUEUES_STORE_NOT_FIFO ? &send->if_standard
             : code == NGX_QUEUES_STORE_NOT_FAIR ? &send->if_not_fair
+            : code == NGX_QUEUES_STORE_NO_PRIORITIES ? &send->if_no_priorities
             : code != NGX_QUEUES_STORE_NO_DEDUPLICATION ? NULL
             : send->fifo ? &send->if_not_by_content : &send->if_no_window;
 
@@ -288,6 +303,7 @@ ngx_queues_api_send_start(ngx_queues_api_t *api,
         .root = api->root, .ref = api->ref, .messages = messages, .n = send->n,
         .done = ngx_queues_api_queue_done, .data = api, .fifo = send->fifo,
         .needs_fair = !send->fifo && send->if_not_fair.field,
+        .priority = send->priority,
         .has_job_keys = !send->fifo && send->has_job_keys
     };
 

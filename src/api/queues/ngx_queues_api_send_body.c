@@ -23,7 +23,9 @@
     ngx_queues_api_send_field("groupId", group),                              \
     ngx_queues_api_send_field("deduplicationId", id),                         \
     ngx_queues_api_send_field("key", key),                                    \
-    ngx_queues_api_send_field("ifExists", if_exists)
+    ngx_queues_api_send_field("ifExists", if_exists),                         \
+    ngx_queues_api_send_field("priority", priority,                           \
+                              .max = NGX_QUEUES_API_PRIORITY_MAX)
 
 
 /*
@@ -39,6 +41,7 @@ typedef struct {
     ngx_queues_api_input_t  id;
     ngx_queues_api_input_t  key;
     ngx_queues_api_input_t  if_exists;
+    ngx_queues_api_input_t  priority;
     ngx_queues_api_input_t  messages;
 } ngx_queues_api_send_input_t;
 
@@ -212,6 +215,37 @@ ngx_queues_api_read_fifo_id(ngx_queues_api_input_t *in, void *member)
 
 
 static ngx_int_t
+ngx_queues_api_read_priority(ngx_queues_api_input_t *in,
+    ngx_queues_store_send_t *message)
+{
+    u_char   digit;
+    int64_t  priority;
+
+    if (ngx_queues_api_read_integer(in, &priority) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (priority == 0) {
+        return NGX_OK;
+    }
+
+    if (message->group.len) {
+        return ngx_queues_api_reject(in, "cannot be above 0 for a message with "
+                                     "a \"groupId\"");
+    }
+
+    digit = (u_char) ('0' + priority);
+    message->has_priority = 1;
+
+    return ngx_queues_api_attribute_add(in->api->op->request->pool,
+                                        NGX_QUEUES_API_PRIORITY_ATTRIBUTE,
+                                        &(ngx_str_t) { 1, &digit },
+                                        &message->attributes)
+           == NGX_OK ? NGX_OK : ngx_queues_api_no_memory(in->api);
+}
+
+
+static ngx_int_t
 ngx_queues_api_read_message(ngx_queues_api_send_input_t *in,
     ngx_queues_store_send_t *message)
 {
@@ -230,7 +264,9 @@ ngx_queues_api_read_message(ngx_queues_api_send_input_t *in,
             && ngx_queues_api_read_deliver_at(&in->deliver_at, &message->delay)
                != NGX_OK)
         || ngx_queues_api_read_fifo_id(&in->group, &message->group) != NGX_OK
-        || ngx_queues_api_read_fifo_id(&in->id, &message->id) != NGX_OK)
+        || ngx_queues_api_read_fifo_id(&in->id, &message->id) != NGX_OK
+        || (!ngx_queues_api_absent(&in->priority)
+            && ngx_queues_api_read_priority(&in->priority, message) != NGX_OK))
     {
         return NGX_ERROR;
     }
@@ -277,7 +313,7 @@ ngx_queues_api_read_send(ngx_queues_api_t *api, ngx_queues_api_batch_t *batch)
     ngx_queues_api_send_input_t   in;
     ngx_queues_api_input_t       *single[] = {
         &in.body, &in.attributes, &in.delay, &in.deliver_at, &in.group, &in.id,
-        &in.key, &in.if_exists
+        &in.key, &in.if_exists, &in.priority
     };
 
     batch->n = 0;

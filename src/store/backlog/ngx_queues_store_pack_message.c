@@ -10,6 +10,24 @@
 #define NGX_QUEUES_STORE_FILE_DELAY_MAX  1209600
 
 
+/* Returns where the value after this start of a member begins, or NULL. */
+
+static u_char *
+ngx_queues_pack_find(const ngx_str_t *attributes, char *member)
+{
+    u_char  *p, *last;
+
+    p = attributes->data;
+    last = p + attributes->len;
+
+    do {
+        p = ngx_strnstr(p + 1, member, last - p - 1);
+    } while (p && p[-1] == '\\');
+
+    return p ? p + ngx_strlen(member) : NULL;
+}
+
+
 uint64_t
 ngx_queues_pack_group(const ngx_str_t *attributes)
 {
@@ -18,24 +36,20 @@ ngx_queues_pack_group(const ngx_str_t *attributes)
     ngx_uint_t   i;
     ngx_sha1_t   sha1;
 
-    static ngx_str_t  member = ngx_string("\"ezgh.groupId\":\"");
-
     if (attributes->len == 0) {
         return 0;
     }
 
-    p = attributes->data;
-    last = p + attributes->len;
-
-    do {
-        p = ngx_strnstr(p + 1, (char *) member.data, last - p - 1);
-    } while (p && p[-1] == '\\');
+    p = ngx_queues_pack_find(attributes, "\"ezgh.groupId\":\"");
 
     if (p == NULL) {
-        return 0;
+        p = ngx_queues_pack_find(attributes, "\"ezgh.priority\":\"");
+
+        /* see redis/groups/groups.lua */
+        return p ? ((uint64_t) 1 << 48) + (*p - '0') : 0;
     }
 
-    p += member.len;
+    last = attributes->data + attributes->len;
     end = ngx_strlchr(p, last, '"');
 
     ngx_sha1_init(&sha1);

@@ -134,6 +134,7 @@ static const ngx_queues_column_t  ngx_queues_store_scrape_queue[] = {
                       UINT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, push_failing, INT),
     ngx_queues_column(ngx_queues_store_metrics_queue_t, paused, INT),
+    ngx_queues_column(ngx_queues_store_metrics_queue_t, finished_dropped, INT),
     ngx_queues_column_struct(ngx_queues_store_metrics_queue_t, verdict,
                              ngx_queues_store_verdict_columns),
     ngx_queues_null_column

@@ -36,6 +36,7 @@ typedef struct {
     ngx_queues_store_totals_t  totals;
     int64_t                    push_failing;  /* -1: no subscription */
     int64_t                    paused;        /* -1: Pub/Sub */
+    int64_t                    finished_dropped;    /* -1: it keeps none */
     ngx_queues_store_verdict_t verdict;
 } ngx_queues_store_metrics_queue_t;
 

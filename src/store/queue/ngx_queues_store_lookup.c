@@ -11,12 +11,13 @@ typedef struct {
 } ngx_queues_store_lookup_args_t;
 
 
-/* lines of "index next-attempt failure" */
+/* see Scan.scan_results() in redis/queue/scan.lua */
 
 static ngx_int_t
 ngx_queues_store_retries_parse(ngx_queues_store_scan_t *scan)
 {
-    uint64_t                     index;
+    u_char                       kind;
+    uint64_t                     index, number;
     ngx_str_t                    line;
     ngx_queues_store_message_t  *message;
 
@@ -31,8 +32,23 @@ ngx_queues_store_retries_parse(ngx_queues_store_scan_t *scan)
 
         message = &scan->received.messages[index];
 
-        if (ngx_queues_store_number(&line, ' ', &message->retry_at) != NGX_OK) {
+        kind = (line.len && line.data[0] > '9') ? *line.data++ : 0;
+        line.len -= (kind != 0);
+
+        if (ngx_queues_store_number(&line, ' ', &number) != NGX_OK) {
             return NGX_ERROR;
+        }
+
+        if (kind == 'p') {
+            message->has_progress = 1;
+            message->progress = number;
+
+        } else if (kind) {
+            message->finished = kind;
+            message->finished_at = number;
+
+        } else {
+            message->retry_at = number;
         }
 
         message->failure = line;
@@ -205,6 +221,17 @@ ngx_queues_store_lookup_add(ngx_queues_store_lookup_t *lookup, ngx_str_t *id)
     lookup->outcomes[lookup->nids++] = NGX_QUEUES_STORE_LOOKUP_PENDING;
 
     return NGX_OK;
+}
+
+
+void
+ngx_queues_store_lookup_pin(ngx_queues_store_lookup_t *lookup,
+    ngx_queues_base_spot_t *spot)
+{
+    lookup->outcomes[0] = NGX_QUEUES_STORE_LOOKUP_PENDING;
+    lookup->cursor[0] = '=';
+    lookup->cursor_len = ngx_queues_store_spot_print(lookup->cursor + 1, spot)
+                         - lookup->cursor;
 }
 
 

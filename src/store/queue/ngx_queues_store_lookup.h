@@ -17,6 +17,7 @@ typedef enum {
     NGX_QUEUES_STORE_LOOKUP_DONE = '+',
     NGX_QUEUES_STORE_LOOKUP_EXPIRED = 'x',
     NGX_QUEUES_STORE_LOOKUP_NO_SOURCE = 's',
+    NGX_QUEUES_STORE_LOOKUP_FINISHED = 'e',
     NGX_QUEUES_STORE_LOOKUP_VISIBLE = 'v',
     NGX_QUEUES_STORE_LOOKUP_IN_FLIGHT = 'f',
     NGX_QUEUES_STORE_LOOKUP_RETRYING = 'w',     /* only as a peek's state */
@@ -27,7 +28,7 @@ typedef enum {
 
 typedef struct {
     ngx_str_t                     ref;
-    ngx_str_t                     state;        /* one letter: v, f, w or d */
+    ngx_str_t                     state;        /* one of the letters above */
     uint64_t                      limit;        /* up to 100 */
     ngx_str_t                     cursor;       /* empty at first */
 } ngx_queues_store_peek_t;
@@ -113,6 +114,10 @@ extern const ngx_queues_function_t  ngx_queues_store_message_run_now_function;
 /* Adds an id unless it repeats.  NGX_ERROR if it is no UUID or does not fit. */
 ngx_int_t ngx_queues_store_lookup_add(ngx_queues_store_lookup_t *lookup,
     ngx_str_t *id);
+
+/* Restarts a search for one id, at the place where it has found the message. */
+void ngx_queues_store_lookup_pin(ngx_queues_store_lookup_t *lookup,
+    ngx_queues_base_spot_t *spot);
 
 /* Starts a step.  Only the reply of a get has messages. */
 ngx_int_t ngx_queues_store_lookup(ngx_str_t *root, ngx_str_t *ref,

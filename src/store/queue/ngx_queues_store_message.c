@@ -55,9 +55,16 @@ void
 ngx_queues_store_message_write(ngx_queues_json_t *out,
     ngx_queues_store_message_t *message)
 {
-    static const ngx_str_t  none = ngx_string("{}");
-
     ngx_queues_json_escaped(out, "body", &message->body);
+    ngx_queues_store_message_write_metadata(out, message);
+}
+
+
+void
+ngx_queues_store_message_write_metadata(ngx_queues_json_t *out,
+    ngx_queues_store_message_t *message)
+{
+    static const ngx_str_t  none = ngx_string("{}");
 
     if (message->origin.source) {
         ngx_queues_store_dead_letter_write(out, message);

@@ -26,6 +26,10 @@ u_char *ngx_queues_store_message_id(u_char *p, ngx_queues_store_place_t *place,
 void ngx_queues_store_message_write(ngx_queues_json_t *out,
     ngx_queues_store_message_t *message);
 
+/* The same without the body. */
+void ngx_queues_store_message_write_metadata(ngx_queues_json_t *out,
+    ngx_queues_store_message_t *message);
+
 /* Writes receiveCount and, for a FIFO queue, groupId and seq. */
 void ngx_queues_store_message_write_count(ngx_queues_json_t *out,
     ngx_queues_store_message_t *message);

@@ -112,8 +112,17 @@ typedef struct {
 typedef enum {
     NGX_QUEUES_IF_EXISTS_REPLACE = 'r',
     NGX_QUEUES_IF_EXISTS_KEEP = 'k',
+    NGX_QUEUES_IF_EXISTS_KEEP_UNFINISHED = 'u',
     NGX_QUEUES_IF_EXISTS_DROP_KEY = 'i'
 } ngx_queues_if_exists_e;
+
+
+typedef enum {
+    NGX_QUEUES_UNFINISHED = 0,
+    NGX_QUEUES_FINISHED_ACKNOWLEDGED = 'a',
+    NGX_QUEUES_FINISHED_DEAD_LETTERED = 'l',
+    NGX_QUEUES_FINISHED_DELETED = 'd'
+} ngx_queues_finished_e;
 
 
 typedef struct {
@@ -128,6 +137,7 @@ typedef struct {
     /* only read in a send to a standard queue */
     ngx_str_t                 job_key;   /* or empty */
     ngx_queues_if_exists_e    if_exists; /* 0 without a job key */
+    unsigned                  has_priority:1;    /* in its attributes */
 
     /* only read in a send to a FIFO queue */
     ngx_str_t                 group;
@@ -153,6 +163,7 @@ typedef struct {
                                                 equal body hash, as in SQS */
     ngx_uint_t                random_tokens; /* so they make no duplicate */
     ngx_uint_t                has_job_keys;
+    ngx_str_t                 priority;      /* see redis/queue/send.lua */
     ngx_str_t                 archive;       /* the ref of a queue that gets a
                                                 copy of the only message */
 
@@ -186,6 +197,12 @@ typedef struct {
     uint64_t                   retry_at; /* ms, 0: it waits for no retry */
     ngx_str_t                  failure;  /* escaped for JSON, or empty */
     ngx_uint_t                 lost;     /* its packed content is gone */
+    unsigned                   has_progress:1;
+    unsigned                   progress:7;
+
+    /* the record of a finished job, whose body is its stored reply */
+    ngx_queues_finished_e      finished;
+    uint64_t                   finished_at;    /* ms */
 } ngx_queues_store_message_t;
 
 
@@ -287,6 +304,7 @@ typedef struct {
     int64_t                      wait;       /* seconds, the one in force */
     int64_t                      next;       /* ms, -1: nothing is due */
     ngx_uint_t                   rate_limited;    /* messages may be left */
+    ngx_uint_t                   keeps_finished;
 } ngx_queues_store_received_t;
 
 
@@ -362,6 +380,9 @@ ngx_int_t ngx_queues_store_visibility(ngx_str_t *root,
 
 /* as a reason: end the delivery without using a receive */
 #define NGX_QUEUES_STORE_UNATTEMPTED           "-"
+
+/* the format of a reason that only reports progress */
+#define NGX_QUEUES_STORE_PROGRESS              "%%%L"
 
 /* in the reply's "ok" */
 #define NGX_QUEUES_STORE_NO_DEAD_LETTER_QUEUE  2

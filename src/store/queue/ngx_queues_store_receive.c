@@ -291,8 +291,9 @@ ngx_queues_store_fifo_parse(ngx_queues_redis_reply_t *reply,
 
 /*
  * Q G wait next, what the messages are, then the messages.  The moment in the
- * text has an "f" before it where the queue is a FIFO queue.  An "l" comes
- * first if the long poll must wait for the rate limit.
+ * text has an "f" before it where the queue is a FIFO queue, and a "k" if it
+ * keeps finished jobs.  An "l" comes first if the long poll must wait for the
+ * rate limit.
  */
 
 ngx_int_t
@@ -350,9 +351,10 @@ ngx_queues_store_messages_parse(ngx_queues_redis_reply_t *reply,
     word.len -= received->rate_limited;
 
     fifo = (word.len && word.data[0] == 'f');
+    received->keeps_finished = (word.len && word.data[0] == 'k');
 
-    word.data += fifo;
-    word.len -= fifo;
+    word.data += fifo + received->keeps_finished;
+    word.len -= fifo + received->keeps_finished;
 
     if (ngx_queues_base_decimal_parse(&word, &now) != NGX_OK) {
         return NGX_ERROR;

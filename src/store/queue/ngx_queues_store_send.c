@@ -430,6 +430,7 @@ ngx_queues_store_send_start(const ngx_queues_store_sending_t *send)
     ngx_queues_store_option_t  options[] = {
         { ngx_string("reserve"), ngx_queues_store_switch(send->reserve) },
         { ngx_string("needs_fair"), ngx_queues_store_switch(send->needs_fair) },
+        { ngx_string("priority"), send->priority },
         { ngx_string("aliases"), ngx_queues_store_switch(send->aliases) },
         { ngx_string("archive"), send->archive },
         { ngx_string("packed_copy"), send->packed_copy },

@@ -60,7 +60,10 @@
         "deduplication_window", seconds, 0, 86400, 0, 0)                      \
     row(ON_EXPIRY, on_expiry, "oe", INT,                                      \
         "", "", "",                                                           \
-        messages, 0, 2, 0, 0)
+        messages, 0, 2, 0, 0)                                                 \
+    row(FINISHED_RETENTION, finished_retention, "fr", INT,                    \
+        "finishedRetentionSeconds", "", "finished_retention",                 \
+        seconds, 0, 2592000, 0, 0)
 
 /*
  * These share one copy, whose format is fixed.  ngx_queues_store_policy.h
@@ -82,7 +85,10 @@
         "max_in_flight_per_group", messages, 0, 10000, 0, 0)                  \
     row(RATE, rate, "rl", TEXT,                                               \
         "rateLimit", "ReceiveRate", "receive_rate",                           \
-        none, 0, 0, 0, 0)
+        none, 0, 0, 0, 0)                                                     \
+    row(PRIORITIES, priorities, "pr", SWITCH,                                 \
+        "priorities", "", "priorities",                                       \
+        none, 0, 1, 0, 0)
 
 /* in the order of a response of the Queues API */
 

@@ -4,23 +4,25 @@
 # a slot is held only during a delivery, no group starves, retries get half of their
 # group's share, and a receive takes all that it may.  Some histories have a rate
 # limit, pauses or packed messages.  A job key has at most one unreceived message.
+# Priorities are strict, and every finished job has its record.
 # MODEL_HISTORIES sets how many, with consecutive seeds.
 
 use strict;
 use warnings;
 
-use List::Util qw/min sum0/;
+use List::Util qw/max min sum0/;
 use Test::More;
 
 use NgxQueues::Check;
 use NgxQueues::Functions;
 use NgxQueues::Groups qw/send_to send_keyed receive_from settle report_failure group_of
-                         unpacked/;
+                         unpacked priority_of records_of/;
 use NgxQueues::Seed;
 
 NgxQueues::Functions::start();
 
-my @GROUPS = qw/a a a a b b c d _/;
+my @TENANTS = qw/a a a a b b c d _/;
+my @LEVELS = qw/1p 5p 9p/;
 my $MAX_RECEIVES = 3;
 
 my $VISIBILITY = 150;
@@ -49,6 +51,9 @@ my ($RATE, $BURST, $tokens, $is_paused) = (10, 15);
 my @KEYS = qw/k1 k2 k3 k4/;
 my (%latest, %outcomes);
 
+# By body: the id of its send, and its record.
+my (@groups, $finished_retention, %sent_as, %records);
+
 # The deliveries of groups that had more retries and more first attempts.
 my %contested = (retry => 0, first => 0);
 
@@ -60,6 +65,7 @@ sub running { return grep { $_->{runs} > $now } received() }
 sub waiting_retries { return grep { $_->{runs} <= $now && $_->{ends} > $now } received() }
 sub outlives { return $_[0]{sent} + $retention > $now + $_[1] }
 sub add_tokens { return defined $tokens && ($tokens = min($BURST, $tokens + $_[0])) }
+sub is_limited { return $limit && $_[0] !~ /\A_/ && !priority_of($_[0]) }
 sub kind_of { return defined $_[0]{ends} ? 'retry' : 'first' }
 
 # A handle stays valid until the next delivery.
@@ -98,7 +104,7 @@ sub deliverable {
 
     my %count = map { $_ => sum0(values %{ $visible->{$_} }) } keys %{$visible};
 
-    for my $group ($limit ? grep { $_ ne '_' } keys %count : ()) {
+    for my $group (grep { is_limited($_) } keys %count) {
         $count{$group} = min($count{$group}, $limit - held_by($group));
         delete $count{$group} if $count{$group} <= 0;
     }
@@ -112,17 +118,55 @@ sub store {
     my ($delay, @bodies) = @_;
 
     $messages{$_} = { body => $_, sent => $now, due => $now + $delay } for @bodies;
+    delete @records{@bodies};
+
+    return;
+}
+
+sub finish {
+    my ($state, @bodies) = @_;
+
+    $records{ $_->{body} } = { at => $now, text => "$state " . ($_->{count} // 0) }
+        for delete @messages{@bodies};
+
+    return;
+}
+
+sub check_records {
+    my $stored = join ', ', sort { $a cmp $b } records_of($queue);
+    my $expected = join ', ', sort map { "$sent_as{$_} $records{$_}{text}" }
+                   grep { $records{$_}{at} + $finished_retention > $now } keys %records;
+
+    die "the records are $stored instead of $expected\n" if $stored ne $expected;
+
+    return;
+}
+
+sub check_priorities {
+    my ($deliverable, @got) = @_;
+
+    my %left = %{$deliverable};
+
+    for my $message (@got) {
+        my $highest = max(map { priority_of($_) } grep { $left{$_} } keys %left);
+
+        die "$message->{body} overtakes priority $highest\n" if priority_of($message->{body}) < $highest;
+        die "$message->{body} has skipped its level\n" if priority_of($message->{body}) > $highest;
+        $left{ $message->{turn} }--;
+    }
 
     return;
 }
 
 # A redriven message is a new hash, so it does not get its key back.
 
-sub holder_of {
+sub unfinished_of {
     my $message = $latest{ $_[0] } // return;
 
-    return ($messages{ $message->{body} } // 0) == $message && !$message->{count} ? $message : ();
+    return ($messages{ $message->{body} } // 0) == $message ? $message : ();
 }
+
+sub holder_of { return grep { !$_->{count} } unfinished_of(@_) }
 
 # Returns the outcome.
 
@@ -132,7 +176,8 @@ sub store_keyed {
     my ($if_exists, $key) = $line =~ /(.?)(.*)/;
     my ($holder) = holder_of($key);
 
-    return 'duplicate' if $holder && $if_exists eq 'k';
+    return 'duplicate' if $holder && $if_exists =~ /[ku]/;
+    return 'duplicate of a received job' if $if_exists eq 'u' && unfinished_of($key);
 
     store($delay, $body);
 
@@ -142,7 +187,7 @@ sub store_keyed {
 
     return 'new' if !$holder;
 
-    delete $messages{ $holder->{body} };
+    finish(d => $holder->{body});
 
     return defined $holder->{ends} ? 'replaced after an undo' : 'replaced';
 }
@@ -186,7 +231,8 @@ sub catch_up {
 
     my @exhausted = map { $_->{body} } grep { $_->{count} >= $MAX_RECEIVES } retries();
 
-    count_attempt($_) for delete @messages{@exhausted};
+    count_attempt($_) for @messages{@exhausted};
+    finish(l => @exhausted);
     push @dead, @exhausted;
 
     return scalar @exhausted;
@@ -196,8 +242,9 @@ sub check_turns {
     my ($deliverable, @got) = @_;
 
     my %served = map { $_->{turn} => 1 } @got;
+    my $had_turn = !@got || !priority_of($got[-1]{body});
 
-    %passed_over = map { $_ => $served{$_} ? 0 : ($passed_over{$_} // 0) + 1 }
+    %passed_over = map { $_ => $served{$_} ? 0 : ($passed_over{$_} // 0) + $had_turn }
         keys %{$deliverable};
 
     die "group $_ starves\n" for grep { $passed_over{$_} > $PATIENCE } keys %passed_over;
@@ -260,6 +307,7 @@ sub receive {
 
     add_tokens(-@got);
     check_turns($deliverable, @messages{ map { $_->{body} } @got }) if $allowed;
+    check_priorities($deliverable, @messages{ map { $_->{body} } @got }) if $are_all_parked;
     check_shares($visible, @messages{ map { $_->{body} } @got }) if $are_all_parked;
 
     for my $got (@got) {
@@ -267,7 +315,7 @@ sub receive {
         my $group = group_of($got->{body});
 
         die "group $group exceeds its limit\n"
-            if $limit && $group ne '_' && held_by($group) >= $limit;
+            if is_limited($group) && held_by($group) >= $limit;
 
         count_attempt($message);
         %{$message} = (%{$message}, %{$got}, uncounted => 1);
@@ -295,7 +343,7 @@ sub check_slots {
 
     die "$_->{body} waits and holds a slot\n" for grep { $slots{ $_->{id} } } waiting_retries();
     die "$_->{body} runs without a slot\n"
-        for grep { $limit && $_->{body} !~ /\A_/ && !$slots{ $_->{id} } } running();
+        for grep { is_limited($_->{body}) && !$slots{ $_->{id} } } running();
 
     return;
 }
@@ -304,7 +352,7 @@ sub acknowledge {
     my (@held) = @_;
 
     die "an ack fails\n" if @held && settle($queue, undef, @held) =~ /0/;
-    delete @messages{ map { $_->{body} } @held };
+    finish(a => map { $_->{body} } @held);
 
     return;
 }
@@ -334,20 +382,22 @@ sub pass_time {
 my %steps = (
     send => sub {
         my $delay = pick(0, 0, 0, 0, 150, 1050);
-        my @bodies = map { pick(@GROUPS) . ++$serial } 1 .. pick(1, 1, 3, $delay ? 2 : 15);
+        my @bodies = map { pick(@groups) . ++$serial } 1 .. pick(1, 1, 3, $delay ? 2 : 15);
 
         push @log, "  @bodies after $delay";
-        send_to($queue, $delay, @bodies);
+        @sent_as{@bodies} = send_to($queue, $delay, @bodies);
         store($delay, @bodies);
     },
     send_keyed => sub {
         my $delay = pick(0, 0, 150, 1050);
-        my @pairs = map { [pick(@GROUPS) . ++$serial, pick('', map { $_ . pick(@KEYS) } qw/r r r k k i/)] }
+        my @pairs = map { [pick(@groups) . ++$serial, pick('', map { $_ . pick(@KEYS) } qw/r r r k k u u i/)] }
             1 .. pick(1, 1, 4);
 
         push @log, "  @{[ map { qq(@$_) } @pairs ]} after $delay";
 
         for my $word (send_keyed($queue, $delay, @pairs)) {
+            $sent_as{ $pairs[0][0] } = $word =~ tr/!//dr;
+
             my $outcome = store_keyed($delay, @{ shift @pairs });
 
             die "$word instead of $outcome\n"
@@ -360,7 +410,7 @@ my %steps = (
         my ($holder) = holder_of($key);
 
         die "$key is cancelled wrongly\n" if (f('key_delete', "q$queue", $key)->[1] =~ /\A\+/) != !!$holder;
-        delete $messages{ $holder->{body} } if $holder;
+        finish(d => $holder->{body}) if $holder;
     },
     receive => sub { receive(pick(1, 1, 1, 2, 3, 10)) },
     ack => sub { acknowledge(some_held()) },
@@ -427,7 +477,7 @@ my %steps = (
     },
     purge => sub {
         f('queue_purge', "q$queue");
-        ($failed_attempts, %messages, %passed_over) = (0);
+        ($failed_attempts, %messages, %passed_over, %records) = (0);
         advance(0.002);         # new ids start after the last one's millisecond
     },
 );
@@ -473,7 +523,9 @@ sub history {
     $clock->set(0);
     $r->call('FLUSHALL');
     ($now, $serial, $failed_attempts, $limit) = (0, 0, 0, pick(0, 0, 1, 2, 5));
-    (%messages, @dead, %passed_over, %streaks, %latest, @log) = ();
+    (%messages, @dead, %passed_over, %streaks, %latest, %records, @log) = ();
+    @groups = @{ pick(\@TENANTS, \@TENANTS, [@TENANTS, @LEVELS], [qw/_ _/, @LEVELS]) };
+    $finished_retention = pick(0, 1000, 100_000);
     $delay_of_policy = pick(0, $POLICY_DELAY);
     ($tokens, $is_paused) = (pick(undef, $BURST), 0);
     local $NgxQueues::Groups::packs = pick(0, 0, 1);
@@ -482,7 +534,8 @@ sub history {
     $retention = $delay_of_policy ? 1_000_000 : 5000;
 
     $dead_letters = create('dead', ret => 1_000_000);
-    $queue = create('jobs', fg => 1, gl => $limit, ret => $retention,
+    $queue = create('jobs', fg => $groups[0] ne '_' ? 1 : 0, gl => $limit, ret => $retention,
+                    pr => priority_of($groups[-1]) ? 1 : 0, fr => $finished_retention,
                     dlq => $dead_letters, mrc => $MAX_RECEIVES,
                     rp => $delay_of_policy || '', rl => $tokens ? "$RATE,300,$BURST" : '');
 
@@ -494,6 +547,7 @@ sub history {
         tend() if catch_up() || rand() < 0.1;
         check_slots();
         check_keys() if rand() < 0.2;
+        check_records() if $finished_retention && rand() < 0.1;
         check_counts() if rand() < 0.2;
         check_store() if rand() < 0.03;
     }

@@ -10,6 +10,7 @@ use warnings;
 
 use NgxQueues::CheckBacklog;
 use NgxQueues::CheckFifo;
+use NgxQueues::CheckFinished;
 use NgxQueues::CheckGates;
 use NgxQueues::CheckGroups;
 use NgxQueues::CheckLifetime;
@@ -101,7 +102,8 @@ sub _project {
             if ($h{mx} // 0) != ($hot{mx} // 0);
         push @p, "$root: $q: the hashes differ in op"
             if defined $h{gl}
-               && join(':', @h{qw/pa rp fg gl/}, $h{rl} || ()) ne ($hot{op} // '0::0:0');
+               && join(':', @h{qw/pa rp fg gl/}, $h{pr} ? @h{qw/rl pr/} : $h{rl} || ())
+                  ne ($hot{op} // '0::0:0');
 
         my $fifo = ($h{kind} // '') eq 'fifo';
         my ($flags, $gen) =
@@ -109,7 +111,7 @@ sub _project {
 
         if (!$gen || ($hot{s} =~ s/^([^:]*:){4}//r) ne
             join ':', ($fifo ? 'f' : 's') . $h{cbd},
-                 @h{qw(mrc dlq max delay vt wait ret id name)})
+                 @h{qw(mrc dlq max delay vt wait)}, ($h{fr} ? 0 : '') . $h{ret}, @h{qw(id name)})
         {
             push @p, "$root: $q: s does not say what the settings do";
             next unless $gen;
@@ -128,10 +130,11 @@ sub _project {
 
     push @p, @wrong, NgxQueues::CheckSqs::project($r, $root, $keys, \%known);
     push @p, NgxQueues::CheckLifetime::project($r, $root, $keys, \%known);
+    push @p, NgxQueues::CheckFinished::project($r, $root, $keys, \%known);
     push @p, NgxQueues::CheckGates::project($r, $root, $keys, \%known);
     push @p, NgxQueues::CheckReplies::project($r, $root, $keys, \%known);
     push @p, NgxQueues::CheckBacklog::project($r, $root, [ values %n ], \%known);
-    $has{$_} = 1 for grep { /^[kmrw]:/ } keys %agenda;    # may outlast their queue
+    $has{$_} = 1 for grep { /^[fkmrw]:/ } keys %agenda;    # may outlast their queue
     $has{"g:$_"} = 1 for grep { $topics->{$_}{log} } keys %$topics;
     $has{"n:$_"} = 1 for keys %$snaps;
     $has{"x:$_"} = 1 for grep { $subs->{$_}{ttl} } keys %$subs;

@@ -124,7 +124,7 @@ sub new_queue {
 my %COLUMN = (vt => 'visibility', ret => 'retention', max => 'max_bytes',
               cbd => 'by_content', dlq => 'dead_letter', mrc => 'max_receives',
               rp => 'retry', pa => 'paused', fg => 'fair_groups',
-              gl => 'group_limit', rl => 'rate');
+              gl => 'group_limit', rl => 'rate', pr => 'priorities');
 
 # A queue with these settings, named as for queue_update; returns Q or the error.
 

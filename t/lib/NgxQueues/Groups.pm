@@ -1,7 +1,8 @@
 package NgxQueues::Groups;
 
 # Shortcuts for tests of message groups with NgxQueues::Functions. A message's
-# body is its group's name and a number, as in "a1". The name "_" means no group.
+# body is its group's name and a number, as in "a1". The name "_" means no group,
+# and "5p" the priority 5.
 
 use strict;
 use warnings;
@@ -11,15 +12,19 @@ use Exporter 'import';
 
 use NgxQueues::Functions;
 
-our @EXPORT_OK = qw/send_to send_keyed receive_from settle report_failure group_of unpacked/;
+our @EXPORT_OK = qw/send_to send_keyed receive_from settle report_failure group_of unpacked
+                    priority_of records_of/;
 
 our $packs;     # if set, send_to() stores records, whose content is not compressed
 
 sub group_of { return $_[0] =~ s/\d+\z//r }
+sub priority_of { return $_[0] =~ /\A(\d)p/ ? $1 + 0 : 0 }
+sub priority_option { return (grep { priority_of($_) } @_) ? (priority => 'required') : () }
 
 sub attributes_of {
     my $group = group_of(@_);
 
+    return '{"ezgh.priority":"' . priority_of($group) . '"}' if priority_of($group);
     return $group eq '_' ? '' : qq({"ezgh.groupId":"$group"});
 }
 
@@ -34,6 +39,8 @@ sub row_of {
     my $header = $group eq '_' ? '' : sprintf '[g=%d]', unpack 'Q>', pack 'H16',
                                               '0000' . sha1_hex($group);
 
+    $header = sprintf '[g=%d]', 2**48 + priority_of($group) if priority_of($group);
+
     return ("\x01${header}600:600:$body", '');
 }
 
@@ -45,8 +52,9 @@ sub send_to {
     my @ids;
 
     while (my @part = splice @bodies, 0, 50) {
-        my $reply = send_standard("q$queue", 0,
-                                  map { ($delay, row_of($_)) } @part);
+        my $reply = send_by('send_standard', "q$queue", 0,
+                            { delays => [($delay) x @part], priority_option(@part) },
+                            map { row_of($_) } @part);
 
         die "send: $reply\n" if ref $reply;
         push @ids, $reply =~ / (z?\d+-\d+)/g;
@@ -60,7 +68,8 @@ sub send_to {
 sub send_keyed {
     my ($queue, $delay, @pairs) = @_;
 
-    my %options = (job_keys => join('', map { "$_->[1]\n" } @pairs), delays => [($delay) x @pairs]);
+    my %options = (job_keys => join('', map { "$_->[1]\n" } @pairs), delays => [($delay) x @pairs],
+                   priority_option(map { $_->[0] } @pairs));
     my $reply = send_by('send_standard', "q$queue", 0, \%options, map { row_of($_->[0]) } @pairs);
 
     die "send: $reply\n" if ref $reply;
@@ -101,6 +110,25 @@ sub report_failure {
     return f('report_failure',
              map { ($queue, $generation, $_->{token}, $visibility, $reason, $_->{id}) }
              @messages);
+}
+
+# Returns the records of finished jobs, newest first: "ID STATE COUNT", with the id of the send.
+
+sub records_of {
+    my ($queue) = @_;
+
+    my ($cursor, @records) = ('');
+
+    do {
+        ($cursor, my ($details, @reply)) = @{ f('peek', "q$queue", 'e', 100, $cursor) };
+
+        my @states = $details =~ /^\d+ (\w)/mg;
+
+        push @records, map { join ' ', (split /,/, $_->[5])[2], shift @states, $_->[3] }
+                       messages_of(\@reply);
+    } while ($cursor);
+
+    return @records;
 }
 
 1;

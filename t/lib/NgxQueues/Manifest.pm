@@ -216,7 +216,7 @@ sub new_queue {
                        retention => 345600, delay => 0, max_bytes => 262144,
                        by_content => 0, dead_letter => '', max_receives => 0,
                        retry => '', paused => 0, fair_groups => 0, group_limit => 0,
-                       rate => '', extra_defaults()) if !%queue_defaults;
+                       rate => '', priorities => 0, extra_defaults()) if !%queue_defaults;
 
     my @arguments = map {
         delete $given{$_} // $queue_defaults{$_} // die "new_queue: $_ is missing\n"

@@ -1,0 +1,98 @@
+-- Finished jobs.  Whatever removes a message from a queue with keeps_finished calls
+-- Finished.describe() before that, and Finished.record() after it.
+--
+-- A record's text is "STATE TIME COUNT ORIGIN FAILURE\nATTRIBUTES".
+--
+-- The notification "!Q:messageId" wakes the gets that wait for a job, and "!Q:" all those
+-- of a queue.
+
+local Finished = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Entry = require('lib.project'), require('queue.entry')
+local Key, MessageId = require('queue.key'), require('queue.message_id')
+local FinishedStore = require('queue.finished_store')
+local StoredReply = require('replies.stored')
+local call, match, concat = redis.call, string.match, table.concat
+
+-- States, as in ngx_queues_store_queue.h.
+Finished.ACKNOWLEDGED, Finished.DEAD_LETTERED, Finished.DELETED = 'a', 'l', 'd'
+
+
+local function notify(queue, uuid)
+    Project.hint(queue.root, '!' .. queue.q .. ':' .. uuid)
+end
+
+
+-- Returns the jobs of messages that are about to leave.  Without a state, they get no
+-- record.  The optional deliveries has their delivery records by id; a message without
+-- one is then in a batch.
+function Finished.describe(queue, ids, state, failure, deliveries)
+    local stored = state and not deliveries and call('HMGET', queue[Key.deliveries], unpack(ids))
+    local jobs = {}
+
+    for index, id in ipairs(ids) do
+        local stream, entry_id = Entry.locate(queue, id)
+        local entry = call('XRANGE', stream, entry_id, entry_id)[1]
+
+        if entry then
+            local fields = Lib.by_name(entry[2])
+            local origin = Entry.origin(queue, id, fields.o)
+            local delivery = stored and stored[index] or deliveries and deliveries[id] or ''
+            local count = match(delivery, '^[^:]*:(%d+):') or deliveries and '1' or '0'
+            local _, attributes = StoredReply.without_request('', fields.a or '')
+
+            jobs[#jobs + 1] = {
+                queue = queue, uuid = MessageId.message_uuid(origin), was_moved = fields.o,
+                sender_owns_reply = StoredReply.requested(fields.b, fields.a),
+                text = state and concat({ state, Lib.text(Context.now()), count,
+                                          fields.o or origin, failure or '' }, ' ')
+                                 .. '\n' .. attributes
+            }
+        end
+    end
+
+    return jobs
+end
+
+
+-- Stores the records of jobs, and wakes their waiters.  It never fails.
+function Finished.record(jobs)
+    local records = {}
+
+    for index, job in ipairs(jobs) do
+        if job.was_moved then               -- an older node's redrive keeps the old record
+            FinishedStore.delete(job.queue, job.uuid)
+        end
+
+        records[#records + 1] = job.text and job or nil
+        notify(job.queue, job.uuid)
+
+        if records[1] and not (jobs[index + 1] and jobs[index + 1].queue.q == job.queue.q) then
+            FinishedStore.add(job.queue, records)
+            records = {}
+        end
+    end
+end
+
+
+-- The job with this origin has entered the queue again.
+function Finished.reopen(queue, origin)
+    FinishedStore.delete(queue, MessageId.message_uuid(origin))
+end
+
+
+-- Deletes a queue's records, and wakes all its waiters.
+function Finished.forget(queue)
+    FinishedStore.delete_all(queue)
+    notify(queue, '')
+end
+
+
+-- Returns a job's record, which may have expired, or nothing.
+function Finished.read(queue, uuid)
+    local state, time, count, origin, failure, attributes = match(
+        FinishedStore.read(queue, uuid) or '', '^(%a) (%d+) (%d+) (%S+) ([^\n]*)\n(.*)$')
+
+    return state and { state = state, time = tonumber(time), count = count, origin = origin,
+                       failure = failure, attributes = attributes }
+end

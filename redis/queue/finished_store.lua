@@ -1,0 +1,381 @@
+-- Stores the records of finished jobs, within one cap for the whole project.
+-- queue/finished.lua builds and reads them.
+--
+--     root:fh:Q:G  hash: messageId → "BYTES TEXT"; messageId and "r" → its reply
+--     root:fx:Q:G  sorted set: "messageId BYTES" → minus its finish time, so that a
+--                  peek finds the newest first
+--     root:fb      hash: "Q:G" → the bytes of its records; total → their sum
+--     root:fo      sorted set: "Q:G" → the finish time of its oldest record
+--
+-- Maintenance removes expired records, as the member "f:Q:G" of its schedule.  Older
+-- nodes drop that member, and purge or delete a queue without these keys.  So the first
+-- two also have a deadline, and the other two can list records that are gone.
+--
+-- The state field fd counts the records that were dropped early or not stored.
+
+local FinishedStore = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Project, Quota = require('lib.project'), require('lib.quota')
+local Lifetime, Report = require('lib.lifetime'), require('lib.report')
+local Admission, Keys = require('queue.admission'), require('queue.keys')
+local Records = require('queue.records')
+local append_pair, call, try, match = Lib.append_pair, redis.call, redis.pcall, string.match
+local max, min = math.max, math.min
+
+FinishedStore.PREFIX = 'f:'     -- of its member in the maintenance schedule
+
+local MAX_BYTES = 67108864
+local SHARE = 0.25              -- of the project's limit, and of maxmemory
+local OVERHEAD = 300            -- bytes of a record's field and index entry
+local REPLY_OVERHEAD = 100
+local ROUNDING = 1.25           -- worst case of the allocator's size classes
+local SLACK = 1 / 64            -- of the cap: freed in advance, so that few acks evict
+local MAX_SLACK = 32768         -- bytes
+local AGE_TOLERANCE = 1 / 16    -- between queues, so that a step removes many records
+local STEP = 200                -- records removed together
+local MAX_STEPS = 25            -- per eviction
+local RENEWAL = 60000           -- ms between updates of the schedule and the deadline
+local EXPIRY_PAUSE = 1000       -- ms
+local TOTAL, REPLY = 'total', 'r'
+
+local renewed_at, remember_renewal = Lib.bounded_cache(2000)    -- by hash
+
+
+-- name is "Q:G".
+local function open(root, name)
+    return { root = root, name = name, sizes = root .. ':fb', ages = root .. ':fo',
+             hash = root .. ':fh:' .. name, index = root .. ':fx:' .. name }
+end
+
+
+local function store_of(queue)
+    return open(queue.root, queue.q .. ':' .. queue.gen)
+end
+
+
+-- Returns nothing if the queue was purged or deleted.
+local function queue_of(store)
+    local queue_id, generation = match(store.name, '^(.*):(.*)$')
+    local descriptor = Records.read_state(store.root, queue_id, Keys.read_plan)
+    local queue = descriptor and Keys.plan(store.root, descriptor, true)
+
+    return queue and queue.gen == generation and queue or nil
+end
+
+
+local function read_bytes(root, field)
+    return tonumber(try('HGET', root .. ':fb', field)) or 0
+end
+
+
+local function add_bytes(store, bytes)
+    call('HINCRBY', store.sizes, store.name, Lib.text(bytes))
+
+    return call('HINCRBY', store.sizes, TOTAL, Lib.text(bytes))
+end
+
+
+-- Returns the bytes freed.
+local function delete_all(store)
+    local bytes = read_bytes(store.root, store.name)
+
+    Lifetime.delete(store.root, store.hash, store.index)
+    try('ZREM', Project.agenda(store.root), FinishedStore.PREFIX .. store.name)
+    try('HDEL', store.sizes, store.name)
+
+    local total = tonumber(try('HINCRBY', store.sizes, TOTAL, Lib.text(-bytes)))
+
+    if not tonumber(try('ZREM', store.ages, store.name)) or (total or 0) <= 0 then
+        call('UNLINK', store.sizes, store.ages)
+    end
+
+    return bytes
+end
+
+
+-- Removes the first of these index members until they have freed the wanted bytes.
+-- Returns the bytes, the number of records, and the finish time of the oldest one left.
+local function remove(store, members, wanted)
+    local fields, freed, count = {}, 0, 0
+
+    while freed < wanted and members[count + 1] do
+        local uuid, bytes = match(members[count + 1], '^(%S+) (%d+)$')
+
+        append_pair(fields, uuid, uuid .. REPLY)
+        freed, count = freed + bytes, count + 1
+    end
+
+    if count > 0 then
+        call('HDEL', store.hash, unpack(fields))
+        call('ZREM', store.index, unpack(members, 1, count))
+        add_bytes(store, -freed)
+    end
+
+    local score = call('ZRANGE', store.index, '-1', '-1', 'WITHSCORES')[2]
+
+    if not score then
+        return freed + delete_all(store), count
+    end
+
+    call('ZADD', store.ages, Lib.text(-score), store.name)
+
+    return freed, count, -score
+end
+
+
+local function remove_oldest(store, finished_by, wanted)
+    return remove(store, call('ZRANGE', store.index, '+inf', Lib.text(-finished_by),
+                              'BYSCORE', 'REV', 'LIMIT', '0', STEP), wanted)
+end
+
+
+local function count_dropped(queue, count)
+    try('HINCRBY', queue.hot, 'fd', Lib.text(count))
+end
+
+
+local function evict_step(store, finished_by, wanted)
+    local queue = queue_of(store)
+
+    if not queue then
+        return delete_all(store)
+    end
+
+    local freed, count = remove_oldest(store, finished_by, wanted)
+
+    count_dropped(queue, count)
+
+    return freed
+end
+
+
+-- Drops a project's oldest records, in a bounded number of steps.  Returns the bytes freed.
+local function evict(root, wanted)
+    local freed, now = 0, Context.now()
+
+    for _ = 1, MAX_STEPS do
+        local name, oldest, _, next_oldest = unpack(try('ZRANGE', root .. ':fo', '0', '1',
+                                                        'WITHSCORES'))
+
+        if not name then
+            break
+        end
+
+        local store = open(root, name)
+        local finished_by = max(tonumber(next_oldest) or now,
+                                oldest + math.abs(now - oldest) * AGE_TOLERANCE)
+        local _, bytes = Report.attempt(evict_step, store, finished_by, wanted - freed)
+
+        freed = freed + (bytes or delete_all(store))
+
+        if freed >= wanted then
+            break
+        end
+    end
+
+    if Context.limit then
+        Quota.release(root, freed)
+    end
+
+    return freed
+end
+
+
+-- One call may free too little, and the following ones then continue.
+function Quota.reclaim(root, excess, wanted)
+    local total = read_bytes(root, TOTAL)
+
+    return total > 0 and evict(root, excess + wanted) > 0 and total >= excess
+end
+
+
+-- For how many ms a queue keeps records.
+function FinishedStore.retention(queue)
+    return Records.load_settings(queue.root, queue.q).fr * 1000
+end
+
+
+-- due is optional.
+local function schedule(store, queue, due)
+    local now, retention = Context.now(), FinishedStore.retention(queue)
+
+    call('ZADD', store.ages, 'NX', Lib.text(now), store.name)
+    try('ZADD', Project.agenda(store.root), 'LT', Lib.text(due or now + retention),
+        FinishedStore.PREFIX .. store.name)
+    Lifetime.set(store.root, store.hash, retention + Lib.DAY, store.index)
+    remember_renewal(store.hash, now)
+end
+
+
+-- Returns the records that fit together, and their bytes.
+local function within(records, capacity)
+    local fitting, bytes = {}, 0
+
+    for _, record in ipairs(records) do
+        if bytes + record.bytes <= capacity then
+            fitting[#fitting + 1], bytes = record, bytes + record.bytes
+        end
+    end
+
+    return fitting, bytes
+end
+
+
+-- Makes room, and returns what within() does.
+local function admit(root, all_records)
+    local is_redis_full = Admission.check_reserve(select(2, within(all_records, MAX_BYTES)))
+    local capacity = min(MAX_BYTES, SHARE * min(Admission.maxmemory,
+                                                Context.limit and Context.limit.memory
+                                                or math.huge))
+
+    -- In a full Redis, new records only replace old ones.
+    if is_redis_full then
+        capacity = min(capacity, read_bytes(root, TOTAL))
+    end
+
+    local records, bytes = within(all_records, capacity)
+
+    if bytes == 0 or Context.limit and Quota.admit(root, bytes / ROUNDING) then
+        return {}, 0
+    end
+
+    local excess = read_bytes(root, TOTAL) + bytes - capacity
+
+    if excess <= 0 then
+        return records, bytes
+    end
+
+    return within(records, max(0, bytes - excess)
+                           + evict(root, excess + min(capacity * SLACK, MAX_SLACK)))
+end
+
+
+-- Returns how many records it stored.
+local function write(store, queue, all_records)
+    local records, bytes = admit(store.root, all_records)
+    local fields, members, score = {}, {}, Lib.text(-Context.now())
+
+    if bytes == 0 then
+        return 0
+    end
+
+    for _, record in ipairs(records) do
+        append_pair(fields, record.uuid, Lib.text(record.bytes) .. ' ' .. record.text)
+        append_pair(members, score, record.uuid .. ' ' .. Lib.text(record.bytes))
+
+        if record.reply then
+            append_pair(fields, record.uuid .. REPLY, record.reply)
+        end
+    end
+
+    local is_first = call('HINCRBY', store.sizes, store.name, Lib.text(bytes)) == bytes
+
+    call('HINCRBY', store.sizes, TOTAL, Lib.text(bytes))
+
+    -- Each of the keys is useless without the others.
+    if call('EXISTS', store.hash, store.index) ~= (is_first and 0 or 2) then
+        delete_all(store)
+        add_bytes(store, bytes)
+        is_first = true
+    end
+
+    call('HSET', store.hash, unpack(fields))
+    call('ZADD', store.index, unpack(members))
+
+    if is_first or math.abs(Context.now() - (renewed_at[store.hash] or 0)) >= RENEWAL then
+        schedule(store, queue)
+    end
+
+    return #records
+end
+
+
+-- Stores new records as far as there is room.  Each has a uuid, a text and optionally a
+-- reply.  It never fails, because their messages are gone already.
+function FinishedStore.add(queue, records)
+    local store = store_of(queue)
+
+    for _, record in ipairs(records) do
+        record.bytes = OVERHEAD + (record.reply and REPLY_OVERHEAD or 0)
+                       + math.ceil((#record.text + #(record.reply or '')) * ROUNDING)
+    end
+
+    local _, stored = Report.attempt(write, store, queue, records)
+
+    if not stored then
+        delete_all(store)
+    end
+
+    if stored ~= #records then
+        count_dropped(queue, #records - (stored or 0))
+        Report.notice(queue, 'has no memory for the records of finished jobs',
+                      'a get of such a job returns 404')
+    end
+end
+
+
+-- Returns a record's text and bytes, if it is stored.
+function FinishedStore.read(queue, uuid)
+    local value = try('HGET', store_of(queue).hash, uuid)
+    local bytes, text = match(type(value) == 'string' and value or '', '^(%d+) (.*)$')
+
+    return text, bytes
+end
+
+
+function FinishedStore.read_reply(queue, uuid)
+    return call('HGET', store_of(queue).hash, uuid .. REPLY)
+end
+
+
+function FinishedStore.index(queue)
+    return store_of(queue).index
+end
+
+
+function FinishedStore.bytes(root, queue_id, generation)
+    return read_bytes(root, queue_id .. ':' .. generation)
+end
+
+
+function FinishedStore.dropped(queue)
+    return tonumber(call('HGET', queue.hot, 'fd')) or 0
+end
+
+
+function FinishedStore.delete(queue, uuid)
+    local _, bytes = FinishedStore.read(queue, uuid)
+
+    if bytes then
+        Report.attempt(remove, store_of(queue), { uuid .. ' ' .. bytes }, 1)
+    end
+end
+
+
+function FinishedStore.delete_all(queue)
+    delete_all(store_of(queue))
+end
+
+
+function FinishedStore.retention_changed(queue)
+    if FinishedStore.bytes(queue.root, queue.q, queue.gen) > 0 then
+        Report.attempt(schedule, store_of(queue), queue, Context.now())
+    end
+end
+
+
+-- Maintenance: removes expired records.  Returns when to come again, or nothing.
+function FinishedStore.expire(root, name, now)
+    local store = open(root, name)
+    local queue = queue_of(store)
+
+    if not queue or read_bytes(root, name) == 0 then
+        delete_all(store)
+        return
+    end
+
+    local retention = FinishedStore.retention(queue)
+    local _, count, oldest = remove_oldest(store, now - retention, math.huge)
+
+    return oldest and (count == STEP and now or max(oldest + retention, now + EXPIRY_PAUSE))
+end

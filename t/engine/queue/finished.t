@@ -1,0 +1,185 @@
+#!/usr/bin/perl
+
+# The records of finished jobs: their cost, their cap, and lost keys. Progress leaves no garbage.
+
+use strict;
+use warnings;
+
+use List::Util 'sum0';
+use Test::More;
+
+use NgxQueues::Functions;
+use NgxQueues::Groups qw/receive_from settle report_failure records_of/;
+
+NgxQueues::Functions::start();
+
+my $LIMIT = 1 << 20;
+
+sub total { return $r->call('HGET', "$root:fb", 'total') // 0 }
+sub record_keys { return scalar @{ $r->call('KEYS', "$root:f[hxbo]*") } }
+
+sub fresh_queue {
+    my (@settings) = @_;
+
+    $r->call('FLUSHALL');
+
+    return create('jobs', fr => 3600, @settings);
+}
+
+sub start_jobs {
+    my ($queue, $count) = @_;
+
+    advance(0.06);
+
+    my $reply = send_standard("q$queue", 0, (0, 'x', '{"job.name":"report"}') x $count);
+
+    die "send: $reply\n" if ref $reply;
+
+    return receive_from($queue, $count);
+}
+
+sub run_jobs {
+    my ($queue, $count) = @_;
+
+    my @jobs = start_jobs($queue, $count);
+
+    die "an ack failed\n" if settle($queue, undef, @jobs) ne '1' x $count;
+
+    return @jobs;
+}
+
+sub reply_to {
+    my ($queue, $body, @jobs) = @_;
+
+    return f('reply_ack', map { ($queue, 1, @$_{qw/token id/}, "200\r\n\r\n$body") } @jobs);
+}
+
+sub commands_per_ack {
+    my ($retention, $size, $with_reply) = @_;
+
+    my $queue = fresh_queue(fr => $retention);
+    my @batches = map { [start_jobs($queue, $size)] } 1 .. 20;
+
+    $r->call(qw/CONFIG RESETSTAT/);
+    $with_reply ? reply_to($queue, 'x', @$_) : settle($queue, undef, @$_) for @batches;
+
+    return sum0($r->call(qw/INFO commandstats/) =~ /:calls=(\d+)/g) / 20 / $size;
+}
+
+for my $case ([1, 0, 16], [10, 0, 3], [1, 1, 16], [10, 1, 3]) {
+    my ($size, $with_reply, $budget) = @$case;
+    my $added = commands_per_ack(60, $size, $with_reply) - commands_per_ack(0, $size, $with_reply);
+
+    cmp_ok($added, '<=', $budget, "batches of $size, $with_reply replies: $added more commands per job");
+}
+
+subtest 'size and expiry' => sub {
+    my $queue = fresh_queue();
+
+    run_jobs($queue, 100) for 1 .. 11;
+
+    my $bytes = sum0(map { $r->call(qw/MEMORY USAGE/, key($_, $queue, 1), SAMPLES => 0) } qw/fh fx/);
+
+    cmp_ok($bytes, '<=', total(), 'a record takes ' . int($bytes / 1100) . ' bytes');
+    cmp_ok(total(), '<=', 500 * 1100, 'and counts as ' . int(total() / 1100));
+    f('queue_update', "q$queue", fr => 2_592_000);
+    advance(2_591_000);
+    tend();
+    is(scalar records_of($queue), 1100, 'a longer retention applies to stored records');
+    advance(1000);
+    tend();
+    is(record_keys(), 0, 'they expire');
+    is(hot($queue, 'fd'), undef, 'without counting as dropped');
+
+    for my $call (['queue_purge'], [queue_update => fr => 0], ['queue_delete']) {
+        f('queue_update', "q$queue", fr => 60);
+        run_jobs($queue, 1);
+        f($call->[0], "q$queue", @$call[1 .. $#$call]);
+        is(record_keys(), 0, "@$call deletes them");
+    }
+};
+
+subtest 'one cap for the project' => sub {
+    local $NgxQueues::Functions::limit = $LIMIT;
+
+    my ($busy, $quiet) = (fresh_queue(), create('quiet', fr => 3600));
+
+    run_jobs($quiet, 5);
+    run_jobs($busy, 50) for 1 .. 10;
+
+    my ($recent) = run_jobs($quiet, 1);
+
+    run_jobs($busy, 50) for 1 .. 10;
+    is_deeply([records_of($quiet)], ["$recent->{id} a 1"], 'the oldest go first, in any queue');
+    ok(total() <= $LIMIT / 4 && total() > $LIMIT / 5, 'they take a quarter of the limit');
+    is(hot($busy, 'fd') + records_of($busy), 1000, 'the others are counted');
+
+    my $before = total();
+
+    is(reply_to($quiet, 'x' x 250_000, start_jobs($quiet, 1)), 1, 'a reply above the cap is acknowledged');
+    is(total() . ' ' . hot($quiet, 'fd'), "$before 6", 'and only its own record is dropped');
+    delete $r->{damage};
+    sound('consistent');
+
+    my $sent = 0;
+
+    while (!ref f('send', "q$busy", 0, 'x' x 5000)) {
+        advance(0.06);
+        $sent++;
+    }
+
+    is(total(), 0, "records give way to messages: $sent were accepted");
+    is(settle($busy, undef, receive_from($busy, 2)), '11', 'acks work in the full project');
+};
+
+subtest 'a full Redis' => sub {
+    my $queue = fresh_queue();
+
+    run_jobs($queue, 10);
+
+    my ($before, $job) = (total(), start_jobs($queue, 1));
+
+    $r->call(qw/CONFIG SET maxmemory 100000/);
+    advance(1);
+    is(settle($queue, undef, $job), 1, 'the ack works');
+    $r->call(qw/CONFIG SET maxmemory 0/);
+    advance(1);
+    cmp_ok(total(), '<=', $before, 'the records do not grow');
+    is((records_of($queue))[0], "$job->{id} a 1", 'the new one replaces an old one');
+};
+
+for my $letters (qw/fh fx fb fo/) {
+    for my $damage (['DEL'], [SET => 'x']) {
+        my $queue = fresh_queue();
+
+        run_jobs($queue, 2);
+        $r->call($damage->[0], $letters =~ /[hx]/ ? key($letters, $queue, 1) : "$root:$letters",
+                 $damage->[1] // ());
+        advance(60);
+
+        my (undef, $job) = map { run_jobs($queue, 1) } 1, 2;
+
+        is((records_of($queue))[0], "$job->{id} a 1", "$damage->[0] $letters: records resume");
+        sound('consistent');
+    }
+}
+
+subtest 'progress' => sub {
+    my $queue = fresh_queue(fr => 0);
+    my ($slow) = start_jobs($queue, 1);
+
+    report_failure($queue, 600, '%7', $slow);
+
+    for (1 .. 30) {
+        my @jobs = start_jobs($queue, 10);
+
+        report_failure($queue, 600, '%50', @jobs);
+        settle($queue, undef, @jobs);
+    }
+
+    cmp_ok($r->call('HLEN', key('pg', $queue, 1)), '<=', 40, 'stale entries are removed');
+    is((peek($queue, 'f'))[0][6][0], 'p7', 'that of a running job stays');
+    is(count_of($queue)->{failed_attempts}, 0, 'a report is no failure');
+};
+
+done_testing;

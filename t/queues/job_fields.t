@@ -1,0 +1,112 @@
+# The settings and fields of priorities, finished jobs, progress and keepUnfinished.
+
+use strict;
+use warnings;
+
+use NgxQueues::Env;
+use Test::Nginx::Socket;
+
+no_shuffle();
+no_root_location();
+add_block_preprocessor(\&NgxQueues::Env::defaults);
+
+our $queues = '/v1/organizations/o/projects/p/queues';
+our $id = '01890000-0000-7000-8000-000000000000';
+
+sub post { return "POST $queues$_[0]\n{$_[1]}" }
+sub invalid { return qq{"invalid_argument".*$_[1].*"field":"\Q$_[0]\E"} }
+
+plan('no_plan');
+run_tests();
+
+__DATA__
+
+=== the settings
+--- request eval
+[map { main::post('', $_) } '"name":"plain"', '"name":"f","kind":"fifo"',
+     '"name":"jobs","priorities":true,"finishedRetentionSeconds":2592000']
+--- error_code eval
+[201, 201, 201]
+--- response_body_like eval
+[('"finishedRetentionSeconds":0,.*"priorities":false') x 2,
+ '"retentionSeconds":345600,.*"finishedRetentionSeconds":2592000,.*"fairGroups":false,.*"priorities":true']
+
+=== invalid settings
+--- request eval
+[map { (main::post('', qq{"name":"bad","kind":"fifo",$_}), "PATCH $::queues/f\n{$_}") }
+     '"priorities":1', '"priorities":true', '"finishedRetentionSeconds":2592001',
+     '"finishedRetentionSeconds":1']
+--- error_code eval
+[(400) x 8]
+--- response_body_like eval
+[map { (main::invalid(@$_)) x 2 } [priorities => 'true or false'], [priorities => 'standard'],
+     [finishedRetentionSeconds => '0 to 2592000'], [finishedRetentionSeconds => 'standard']]
+
+=== invalid sends
+--- request eval
+[(map { main::post('/jobs/messages', qq{"body":"x",$_}) } '"priority":10', '"priority":"1"',
+      '"priority":1,"groupId":"g"', '"groupId":"g"', '"key":"k","ifExists":"unfinished"'),
+ (map { main::post("/$_/messages", '"body":"x","priority":1') } qw/plain f/),
+ main::post('/plain/messages', '"messages":[{"body":"x"},{"body":"x","priority":1}]'),
+ main::post('/jobs/messages', '"priority":1,"messages":[{"body":"x"}]'),
+ main::post('/f/messages', '"body":"x","groupId":"g","key":"k","ifExists":"keepUnfinished"'),
+ (map { main::post('/jobs/messages/import', qq/"messages":[{"body":"x","attributes":{$_}}]/) }
+      '"ezgh.priority":"0"', '"ezgh.priority":"1","ezgh.groupId":"g"'),
+ map { "GET $::queues/$_/messages" } qw/plain jobs/]
+--- error_code eval
+[(400) x 12, 200, 200]
+--- response_body_like eval
+[(main::invalid(priority => '0 to 9')) x 2, main::invalid(priority => 'groupId'),
+ main::invalid(groupId => 'fairGroups'), main::invalid(ifExists => 'keepUnfinished'),
+ (main::invalid(priority => 'priorities')) x 2, main::invalid('messages[1].priority', 'priorities'),
+ main::invalid(priority => 'combined'), main::invalid(key => 'FIFO'), 'from 1 to 9', 'with a group',
+ ('"messages":\[\]') x 2]
+
+=== priority 0 needs no setting, and leaves no attribute
+--- request eval
+[main::post('/plain/messages', '"body":"x","priority":0'), main::post('/plain/messages/receive', '')]
+--- error_code eval
+[201, 200]
+--- response_body_like eval
+['messageId', '"attributes":\{\}.*\]\}$']
+
+=== a priority overtakes, and keepUnfinished outlasts the receive
+--- request eval
+my $send = main::post('/jobs/messages', '"body":"b","priority":9,"key":"k","ifExists":"keepUnfinished"');
+
+[main::post('/jobs/messages', '"body":"a"'), $send, main::post('/jobs/messages/receive', ''), $send]
+--- error_code eval
+[201, 201, 200, 201]
+--- response_body_like eval
+[('"messageId":"[^"]+"\}') x 2, '"body":"b".*"ezgh.priority":"9".*"keepsFinished":true', '"duplicate":true']
+
+=== a replacement leaves a record
+--- request eval
+[(main::post('/jobs/messages', '"body":"c","key":"j"')) x 2, "GET $::queues/jobs/messages?state=finished"]
+--- error_code eval
+[201, 201, 200]
+--- response_body_like eval
+['messageId', 'replaced',
+ '^\{"messages":\[\{"messageId":"[^"]+","state":"deleted","attributes":\{"ezgh.key":"j"\},'
+ . '"sentAt":"[^"]+","finishedAt":"[^"]+","receiveCount":0\}\],"nextPageToken":null\}$']
+
+=== waitSeconds and state=finished
+--- request eval
+[map { "GET $::queues/$_" } (map { "jobs/messages/$::id?waitSeconds=$_" } 21, 'x', 20),
+     (map { "plain/messages/$::id?waitSeconds=$_" } 1, '0&other=1'), 'plain/messages?state=finished']
+--- error_code eval
+[400, 400, 404, 400, 404, 400]
+--- response_body_like eval
+[(main::invalid(waitSeconds => '0 to 20')) x 2, 'dropped for lack of memory',
+ main::invalid(waitSeconds => 'finishedRetentionSeconds'), 'acknowledged, moved or deleted',
+ main::invalid(state => 'finishedRetentionSeconds')]
+
+=== invalid progress
+--- request eval
+[map { "POST /v1/receipts/visibility\n"
+       . qq/{"entries":[{"receiptHandle":"x","visibilityTimeoutSeconds":1,"progress":$_}]}/ }
+     101, -1, 0.5, '1,"reason":"r"', '1,"attempted":false']
+--- error_code eval
+[(400) x 5]
+--- response_body_like eval
+[map { main::invalid('entries[0].progress', $_) } ('0 to 100') x 3, ('cannot be combined') x 2]
