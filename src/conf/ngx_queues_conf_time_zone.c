@@ -1,66 +1,170 @@
 
-#include "ngx_queues_conf.h"
+/*
+ * The whole time zone database is loaded with the configuration.  So a worker
+ * reads no file, and a name from a request never becomes part of a path.
+ */
+
 #include "ngx_queues_conf_time_zone.h"
 #include "../base/text/ngx_queues_base_text.h"
 
+#include <glob.h>
+
 
 #define NGX_QUEUES_CONF_ZONE_DIRECTORY  "/usr/share/zoneinfo"
-#define NGX_QUEUES_CONF_ZONE_VARIABLE   "TZ=:"
-#define NGX_QUEUES_CONF_ZONE_MAGIC      "TZif"
+#define NGX_QUEUES_CONF_ZONE_FILE_MAX   16384
 
 
-/* libc would silently use UTC in place of anything else */
+typedef struct {
+    ngx_str_t               name;
+    ngx_queues_base_zone_t  zone;
+} ngx_queues_conf_zone_t;
 
-static ngx_uint_t
-ngx_queues_conf_is_zone_file(u_char *path)
+
+static const char *
+ngx_queues_conf_zone_directory(void)
 {
-    u_char    magic[sizeof(NGX_QUEUES_CONF_ZONE_MAGIC) - 1];
-    ssize_t   n;
-    ngx_fd_t  fd;
+    const char *directory = getenv("TZDIR");
 
-    fd = ngx_open_file(path, NGX_FILE_RDONLY, NGX_FILE_OPEN, 0);
-    if (fd == NGX_INVALID_FILE) {
-        return 0;
-    }
-
-    n = ngx_read_fd(fd, magic, sizeof(magic));
-
-    (void) ngx_close_file(fd);
-
-    return n == sizeof(magic)
-           && ngx_memcmp(magic, NGX_QUEUES_CONF_ZONE_MAGIC, sizeof(magic)) == 0;
+    return directory && directory[0] == '/' ? directory
+                                            : NGX_QUEUES_CONF_ZONE_DIRECTORY;
 }
 
 
-/* unlike setenv(), replacing the whole environment cannot fail to be undone */
+/* the end of an absolute path, with that many slashes */
+
+static const char *
+ngx_queues_conf_zone_name(const char *path, size_t slashes)
+{
+    const char *p = path + ngx_strlen(path);
+
+    while (p[-1] != '/' || slashes--) {
+        p--;
+    }
+
+    return p;
+}
+
+
+/* skips anything but a readable zone file */
 
 static ngx_int_t
-ngx_queues_conf_sample_zone(ngx_queues_base_zone_t *zone, u_char *variable)
+ngx_queues_conf_zone_add(ngx_array_t *zones, const char *path, const char *name)
 {
-    char       **saved, *temporary[] = { (char *) variable, NULL };
+    u_char                     buf[NGX_QUEUES_CONF_ZONE_FILE_MAX];
+    size_t                     size;
+    ssize_t                    n;
+    ngx_fd_t                   fd;
+    ngx_queues_conf_zone_t    *added;
+    ngx_queues_base_period_t   periods[NGX_QUEUES_BASE_ZONE_PERIODS];
+    ngx_queues_base_zone_t     zone = { .periods = periods };
+
+    fd = ngx_open_file(path, NGX_FILE_RDONLY|NGX_FILE_NONBLOCK, NGX_FILE_OPEN,
+                       0);
+    if (fd == NGX_INVALID_FILE) {
+        return NGX_OK;
+    }
+
+    n = ngx_read_fd(fd, buf, sizeof(buf));
+
+    (void) ngx_close_file(fd);
+
+    if (n <= 0
+        || ngx_queues_base_zone_parse(&zone, &(ngx_str_t) { n, buf }) != NGX_OK)
+    {
+        return NGX_OK;
+    }
+
+    size = (zone.changes + 1) * sizeof(ngx_queues_base_period_t);
+
+    zone.periods = ngx_palloc(zones->pool, size);
+    added = ngx_array_push(zones);
+
+    if (zone.periods == NULL || added == NULL) {
+        return NGX_ERROR;
+    }
+
+    ngx_memcpy(zone.periods, periods, size);
+    added->zone = zone;
+
+    return ngx_queues_format(zones->pool, &added->name, "%s", name);
+}
+
+
+ngx_int_t
+ngx_queues_conf_load_time_zones(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
+{
+    size_t       i, depth;
+    glob_t       found;
     ngx_int_t    rc;
+    ngx_str_t    pattern;
+    const char  *directory;
 
-    saved = environ;
-    environ = temporary;
-    tzset();
+    /* as in "Japan", "Europe/Berlin" and "America/Indiana/Knox" */
+    static const char  *levels[] = { "", "/*", "/*/*" };
 
-    rc = ngx_queues_base_zone_sample(zone);
+    if (qmcf->time_zones.elts) {
+        return NGX_OK;
+    }
 
-    environ = saved;
-    tzset();
+    directory = ngx_queues_conf_zone_directory();
+
+    rc = ngx_array_init(&qmcf->time_zones, cf->pool, 640,
+                        sizeof(ngx_queues_conf_zone_t));
+
+    for (depth = 0; rc == NGX_OK && depth < 3; depth++) {
+
+        /* the capital letter excludes "localtime" and "right/NAME" */
+
+        if (ngx_queues_format(cf->temp_pool, &pattern, "%s/[[:upper:]]*%s%Z",
+                              directory, levels[depth])
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        ngx_memzero(&found, sizeof(glob_t));
+
+        if (glob((char *) pattern.data, GLOB_NOSORT, NULL, &found)
+            == GLOB_NOSPACE)
+        {
+            rc = ngx_queues_conf_error(cf, "no memory to list \"%s\"",
+                                       directory);
+        }
+
+        for (i = 0; rc == NGX_OK && i < found.gl_pathc; i++) {
+            rc = ngx_queues_conf_zone_add(&qmcf->time_zones, found.gl_pathv[i],
+                             ngx_queues_conf_zone_name(found.gl_pathv[i], depth));
+        }
+
+        globfree(&found);
+    }
 
     return rc;
 }
 
 
-ngx_queues_base_zone_t *
+const ngx_queues_base_zone_t *
+ngx_queues_conf_find_time_zone(ngx_queues_conf_main_t *qmcf, ngx_str_t *name)
+{
+    ngx_queues_conf_zone_t *zones = qmcf->time_zones.elts;
+
+    ngx_uint_t  i;
+
+    for (i = 0; i < qmcf->time_zones.nelts; i++) {
+        if (ngx_queues_same_name(&zones[i].name, name)) {
+            return &zones[i].zone;
+        }
+    }
+
+    return NULL;
+}
+
+
+const ngx_queues_base_zone_t *
 ngx_queues_conf_time_zone(ngx_conf_t *cf, ngx_str_t *name)
 {
-    ngx_str_t                variable;
-    const char              *directory;
-    ngx_queues_base_zone_t  *zone;
-
-    /* the capital letter excludes "/PATH", "localtime" and "right/NAME" */
+    ngx_queues_conf_main_t        *qmcf;
+    const ngx_queues_base_zone_t  *zone;
 
     if (name->data[0] < 'A' || name->data[0] > 'Z'
         || !ngx_queues_base_consists_of(name, "/_+-"))
@@ -70,32 +174,19 @@ ngx_queues_conf_time_zone(ngx_conf_t *cf, ngx_str_t *name)
         return NULL;
     }
 
-    directory = getenv("TZDIR");
+    qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
 
-    if (directory == NULL || directory[0] != '/') {
-        directory = NGX_QUEUES_CONF_ZONE_DIRECTORY;
-    }
-
-    zone = ngx_palloc(cf->pool, sizeof(ngx_queues_base_zone_t));
-
-    if (zone == NULL
-        || ngx_queues_format(cf->pool, &variable,
-                             NGX_QUEUES_CONF_ZONE_VARIABLE "%s/%V%Z", directory,
-                             name)
-           != NGX_OK)
-    {
+    if (ngx_queues_conf_load_time_zones(cf, qmcf) != NGX_OK) {
         return NULL;
     }
 
-    if (!ngx_queues_conf_is_zone_file(variable.data
-                                   + sizeof(NGX_QUEUES_CONF_ZONE_VARIABLE) - 1)
-        || ngx_queues_conf_sample_zone(zone, variable.data) != NGX_OK)
-    {
+    zone = ngx_queues_conf_find_time_zone(qmcf, name);
+
+    if (zone == NULL) {
         (void) ngx_queues_conf_invalid(cf, "unknown \"time_zone=%V\": cannot "
                                   "load it from \"%s\"; correct the name, or "
                                   "install the package tzdata", name,
-                                  directory);
-        return NULL;
+                                  ngx_queues_conf_zone_directory());
     }
 
     return zone;

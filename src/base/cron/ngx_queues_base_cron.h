@@ -41,6 +41,7 @@ typedef struct {
     /* a bit for each value; Sunday is 0 */
     uint64_t                       values[NGX_QUEUES_BASE_CRON_FIELDS];
     ngx_uint_t                     either_day;  /* one day field suffices */
+    ngx_uint_t                     is_json;     /* rules name API fields */
 } ngx_queues_base_cron_t;
 
 

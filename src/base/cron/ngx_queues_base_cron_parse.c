@@ -13,10 +13,16 @@
     "the " field " must be \"*\" or a list of values (" values ") and "       \
     "ascending ranges, each with an optional step, as in \"*/2\""
 
-#define NGX_QUEUES_BASE_CRON_COMMAND_RULE                                     \
-    "remove the command, because a schedule only sends a message; describe "  \
-    "the job for a worker in \"body=\", or let a push target call your "      \
-    "application at \"uri=\""
+/* a rule whose ending differs between nginx.conf and the API */
+#define ngx_queues_base_cron_advice(is_json, rule, conf, json)                \
+    ((is_json) ? rule json : rule conf)
+
+#define ngx_queues_base_cron_command_rule(is_json)                            \
+    ngx_queues_base_cron_advice(is_json,                                      \
+        "remove the command, because a schedule only sends a message; "       \
+        "describe the job for a worker in ",                                  \
+        "\"body=\", or let a push target call your application at \"uri=\"",  \
+        "\"body\"")
 
 #define ngx_queues_base_cron_is_empty(field)  ((field)->pos == (field)->last)
 
@@ -252,7 +258,7 @@ ngx_queues_base_cron_field(ngx_queues_base_scan_t *text)
 /* replaces a shortcut with its fields; returns the broken rule, or NULL */
 
 static const char *
-ngx_queues_base_cron_expand(ngx_queues_base_scan_t *text)
+ngx_queues_base_cron_expand(ngx_queues_base_scan_t *text, ngx_uint_t is_json)
 {
     size_t                  i, len;
     ngx_queues_base_scan_t  rest, word, extra;
@@ -277,7 +283,7 @@ ngx_queues_base_cron_expand(ngx_queues_base_scan_t *text)
                                      &ngx_queues_base_cron_shortcuts[i].fields);
 
             return ngx_queues_base_cron_is_empty(&extra)
-                   ? NULL : NGX_QUEUES_BASE_CRON_COMMAND_RULE;
+                   ? NULL : ngx_queues_base_cron_command_rule(is_json);
         }
     }
 
@@ -288,8 +294,10 @@ ngx_queues_base_cron_expand(ngx_queues_base_scan_t *text)
                "the message from your startup script";
     }
 
-    return "specify @hourly, @daily, @midnight, @weekly, @monthly, @yearly, "
-           "@annually or five fields; for an interval, use \"every=\"";
+    return ngx_queues_base_cron_advice(is_json,
+           "specify @hourly, @daily, @midnight, @weekly, @monthly, @yearly, "
+           "@annually or five fields; for an interval, use ",
+           "\"every=\"", "\"everySeconds\"");
 }
 
 
@@ -297,7 +305,7 @@ ngx_queues_base_cron_expand(ngx_queues_base_scan_t *text)
 
 static const char *
 ngx_queues_base_cron_split(const ngx_str_t *text,
-    ngx_queues_base_scan_t *fields)
+    ngx_queues_base_scan_t *fields, ngx_uint_t is_json)
 {
     ngx_uint_t              i;
     const char             *rule;
@@ -305,7 +313,7 @@ ngx_queues_base_cron_split(const ngx_str_t *text,
 
     rest = ngx_queues_base_scan(text);
 
-    rule = ngx_queues_base_cron_expand(&rest);
+    rule = ngx_queues_base_cron_expand(&rest, is_json);
     if (rule) {
         return rule;
     }
@@ -314,9 +322,11 @@ ngx_queues_base_cron_split(const ngx_str_t *text,
         fields[i] = ngx_queues_base_cron_field(&rest);
 
         if (ngx_queues_base_cron_is_empty(&fields[i])) {
-            return "specify five fields (minute, hour, day of the month, "
-                   "month, day of the week) and quote the whole parameter, as "
-                   "in \"cron=0 9 * * mon-fri\"";
+            return ngx_queues_base_cron_advice(is_json,
+                   "specify five fields (minute, hour, day of the month, "
+                   "month, day of the week)",
+                   " and quote the whole parameter, as in "
+                   "\"cron=0 9 * * mon-fri\"", ", as in \"0 9 * * mon-fri\"");
         }
     }
 
@@ -332,12 +342,13 @@ ngx_queues_base_cron_split(const ngx_str_t *text,
         || ngx_queues_base_cron_at(&extra, '*')
         || ngx_queues_base_cron_list(extra, NGX_QUEUES_BASE_CRON_WEEKDAY))
     {
-        return "specify five fields (minute, hour, day of the month, month, "
+        return ngx_queues_base_cron_advice(is_json,
+               "specify five fields (minute, hour, day of the month, month, "
                "day of the week), without seconds or a year; for runs less "
-               "than a minute apart, use \"every=\"";
+               "than a minute apart, use ", "\"every=\"", "\"everySeconds\"");
     }
 
-    return NGX_QUEUES_BASE_CRON_COMMAND_RULE;
+    return ngx_queues_base_cron_command_rule(is_json);
 }
 
 
@@ -360,7 +371,7 @@ ngx_queues_base_cron_parse(ngx_queues_base_cron_t *cron, const ngx_str_t *text)
     const char             *rule;
     ngx_queues_base_scan_t  fields[NGX_QUEUES_BASE_CRON_FIELDS];
 
-    rule = ngx_queues_base_cron_split(text, fields);
+    rule = ngx_queues_base_cron_split(text, fields, cron->is_json);
     if (rule) {
         return rule;
     }
@@ -409,7 +420,7 @@ ngx_queues_base_cron_clarify(const ngx_str_t *text, ngx_str_t *either,
 
     /* a crontab looks only at the first character of each day field */
 
-    if (ngx_queues_base_cron_split(text, fields)
+    if (ngx_queues_base_cron_split(text, fields, 0)
         || !ngx_queues_base_cron_either_day(day, weekday)
         || !(ngx_queues_base_cron_at(day, '*')
              || ngx_queues_base_cron_at(weekday, '*')))

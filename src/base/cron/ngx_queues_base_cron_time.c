@@ -138,12 +138,12 @@ ngx_queues_base_cron_has_date(const ngx_queues_base_cron_t *cron)
 }
 
 
-/* the first run after a time, assuming that the period never ends */
+/* the first run after a time, assuming that the period lasts until that year */
 
 static int64_t
 ngx_queues_base_cron_next_in(const ngx_queues_base_cron_t *cron,
     const ngx_queues_base_period_t *period, int64_t previous_offset,
-    int64_t after)
+    int64_t after, int64_t end_year)
 {
     int64_t  from, local;
 
@@ -160,8 +160,7 @@ ngx_queues_base_cron_next_in(const ngx_queues_base_cron_t *cron,
         from = ngx_max(from, after + 1 + period->offset);
     }
 
-    local = ngx_queues_base_cron_next_local(cron, from,
-                                            NGX_QUEUES_BASE_CRON_END_YEAR);
+    local = ngx_queues_base_cron_next_local(cron, from, end_year);
 
     return local == NGX_QUEUES_BASE_CRON_NEVER
            ? local : ngx_max(local - period->offset, period->start);
@@ -171,7 +170,7 @@ ngx_queues_base_cron_next_in(const ngx_queues_base_cron_t *cron,
 int64_t
 ngx_queues_base_cron_next(const ngx_queues_base_cron_t *cron, int64_t after)
 {
-    int64_t                          run, previous_offset;
+    int64_t                          run, previous_offset, end_year;
     const ngx_queues_base_period_t  *period, *last;
 
     if (cron->every) {
@@ -189,8 +188,14 @@ ngx_queues_base_cron_next(const ngx_queues_base_cron_t *cron, int64_t after)
     for (previous_offset = period->offset; period < last; period++) {
 
         if (after < period[1].start) {
+
+            /* so that a rare date is not searched in full for each period */
+
+            end_year = 1970 + 1 + period[1].start
+                                  / NGX_QUEUES_BASE_CRON_DAY_SECONDS / 365;
+
             run = ngx_queues_base_cron_next_in(cron, period, previous_offset,
-                                               after);
+                                               after, end_year);
             if (run < period[1].start) {
                 return run;
             }
@@ -199,7 +204,8 @@ ngx_queues_base_cron_next(const ngx_queues_base_cron_t *cron, int64_t after)
         previous_offset = period->offset;
     }
 
-    return ngx_queues_base_cron_next_in(cron, last, previous_offset, after);
+    return ngx_queues_base_cron_next_in(cron, last, previous_offset, after,
+                                        NGX_QUEUES_BASE_CRON_END_YEAR);
 }
 
 

@@ -11,6 +11,10 @@
 
 #define NGX_QUEUES_BASE_ZONE_PERIODS  320     /* four changes a year */
 
+/* 2025 to 2099; fixed, so that a node with a wrong clock gets the same table */
+#define NGX_QUEUES_BASE_ZONE_FROM     1735689600
+#define NGX_QUEUES_BASE_ZONE_UNTIL    4102444800
+
 
 typedef struct {
     int64_t                   start;          /* Unix time */
@@ -18,10 +22,10 @@ typedef struct {
 } ngx_queues_base_period_t;
 
 
-/* The first period starts at 0, and the last one never ends.  Zeroed: UTC. */
+/* The first period starts at 0, and the last one never ends. */
 typedef struct {
     ngx_uint_t                changes;        /* the last period's index */
-    ngx_queues_base_period_t  periods[NGX_QUEUES_BASE_ZONE_PERIODS];
+    ngx_queues_base_period_t *periods;
 } ngx_queues_base_zone_t;
 
 
@@ -29,10 +33,11 @@ typedef struct {
 
 
 /*
- * Records the offsets of libc's current time zone from 2025 to 2099.  NGX_ERROR
- * if libc fails or the zone has too many changes.
+ * zone->periods must have space for NGX_QUEUES_BASE_ZONE_PERIODS.  NGX_ERROR if
+ * the file is malformed or the zone has too many changes.
  */
-ngx_int_t ngx_queues_base_zone_sample(ngx_queues_base_zone_t *zone);
+ngx_int_t ngx_queues_base_zone_parse(ngx_queues_base_zone_t *zone,
+    const ngx_str_t *file);
 
 
 #pragma GCC visibility pop
