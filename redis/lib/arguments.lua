@@ -111,17 +111,17 @@ end
 
 -- Returns a wrapper for handlers whose first argument names a resource.  They
 -- also get the two results of find_resource(root, name).  If that finds
--- nothing, the reply is missing().
+-- nothing, the reply is missing().  A calling handler can pass one extra value.
 function Arguments.resolver(find_resource, missing)
     return function(handler)
-        return function(root, args)
+        return function(root, args, extra)
             local resource, detail = find_resource(root, args[1])
 
             if not resource then
                 return missing()
             end
 
-            return handler(root, args, resource, detail)
+            return handler(root, args, resource, detail, extra)
         end
     end
 end

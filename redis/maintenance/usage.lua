@@ -40,9 +40,9 @@ local PROJECT_KEYS = {
     v = SORTED_SET, gt = HASH, gl = SORTED_SET, gs = HASH, gk = SORTED_SET,
     gn = HASH, gm = SORTED_SET, ln = HASH, ll = SORTED_SET, lKA = SORTED_SET,
     lw = SORTED_SET, lGS = SORTED_SET, bh = HASH, bt = SORTED_SET,
-    br = SORTED_SET, bq = SORTED_SET, ex = SORTED_SET
+    br = SORTED_SET, bq = SORTED_SET, ex = SORTED_SET, sd = SORTED_SET
 }
-local QUEUE_RECORDS = { q = HASH, h = HASH }
+local QUEUE_RECORDS = { q = Size.INDEX_HASH, h = HASH }     -- schedules vary in size
 local SUBSCRIPTION_RECORDS = { gq = HASH, h = HASH }
 local TOPIC_KEYS = { gt = HASH, gg = STREAM, gz = SORTED_SET, gw = SORTED_SET }
 local SNAPSHOT_KEYS = { gn = HASH, gx = STREAM }

@@ -9,6 +9,7 @@ local Hooks, Keys = require('queue.hooks'), require('queue.keys')
 local Records, Settings = require('queue.records'), require('queue.settings')
 local Deduplication = require('queue.deduplication')
 local Delay, Arguments = require('queue.delay'), require('lib.arguments')
+local ScheduleList = require('schedules.list')
 local GroupRepair = require('groups.repair')
 local StoredReply = require('replies.stored')
 local Totals, Waits = require('queue.totals'), require('retries.waits')
@@ -148,9 +149,9 @@ end
 -- request's hash; a repeat within 24 hours gets the first reply.  Errors:
 -- EXISTS (the name), IDTAKEN (Q is in use), NODLQ, DLQKIND, CONFLICT (the key
 -- is the same, the hash not), PROJECTLIMIT, and ISFIFO, NOTFIFO, FIFOFAIR and
--- FIFOLIMIT as in queue_update.
+-- FIFOLIMIT as in queue_update.  schedules/schedules.lua passes schedules.
 -- Cost: O(log queues).
-function Queue.queue_create(root, args)
+function Queue.queue_create(root, args, schedules)
     local settings, count = Settings.from_arguments(args)
     local q = args[1]
 
@@ -187,7 +188,8 @@ function Queue.queue_create(root, args)
 
     local dlq, failed = dead_letters(root, settings.dlq, q, settings.kind)
 
-    failed = failed or Context.limit and Quota.admit_resources(root, 1)
+    failed = failed or ScheduleList.check(root, q, schedules, settings)
+             or Context.limit and Quota.admit_resources(root, 1)
 
     if failed then
         return failed
@@ -208,6 +210,10 @@ function Queue.queue_create(root, args)
     Keys.forget_name(root, name)
     call('ZADD', Keys.listing(root), '0', name)
     Queue.refer(root, q, dlq, 1)
+
+    if schedules then
+        ScheduleList.replace(root, q, schedules, settings)
+    end
 
     local out = Queue.append_settings({}, root, q, settings)
 
@@ -262,9 +268,9 @@ end
 -- FIFO queue), NOTFIFO (content-based deduplication without a window), LIMIT
 -- (scheduled messages need a longer retention), FIFOFAIR and FIFOLIMIT (fg or gl
 -- in a FIFO queue), NOTFAIR (fg is turned off, but gl stays), NOPRIORITY and NORECORDS
--- (pr or fr in a FIFO queue).
+-- (pr or fr in a FIFO queue), SCHEDULE (an entry of "schedules" would become invalid).
 -- Cost: O(fields).
-Queue.queue_update = Queue.with_settings(function(root, args, p, s)
+Queue.queue_update = Queue.with_settings(function(root, args, p, s, schedules)
     if #args % 2 == 0 then
         return Report.wrong('queue_update')
     end
@@ -295,6 +301,7 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
     local invalid = (new.cbd ~= s.cbd or new.dd ~= s.dd)
                     and Deduplication.check_settings(new)
                     or Settings.check_groups(new, s)
+                    or ScheduleList.check(root, p.q, schedules, new, s)
 
     if invalid then
         return invalid
@@ -313,6 +320,10 @@ Queue.queue_update = Queue.with_settings(function(root, args, p, s)
     call('HSET', p.hot, 's', Keys.pack(sub(p.s, 1, 1), p.q, p.gen, p.low or '0-0',
                                        new))
     Settings.write_copies(p.hot, new)
+
+    if schedules then
+        ScheduleList.replace(root, p.q, schedules, new)
+    end
 
     if new.dd ~= s.dd then
         Deduplication.window_changed(p)
@@ -388,6 +399,10 @@ Queue.queue_delete = Queue.with_settings(function(root, _, p, s)
     call('ZCARD', Project.agenda(root))
 
     local subscription = Hooks.subscription_of(root, q)
+
+    if s.sl then
+        Report.attempt(ScheduleList.replace, root, q, {}, s)
+    end
 
     -- After the loss of the name index, another queue may have the name.
     if (call('HGET', Keys.names(root), s.name) or q) == q then

@@ -85,7 +85,7 @@ local STORED_LINES = 14
 -- Stands for an empty string after those lines.
 local STORED_EMPTY = '-'
 
-local FIELDS, BY_NAME, COLUMNS, ARGUMENTS, OPTIONS = { 'v' }, {}, {}, {}, {}
+local FIELDS, BY_NAME, COLUMNS, ARGUMENTS, OPTIONS = { 'v', 'sl' }, {}, {}, {}, {}
 local known_options, remember_options = Lib.bounded_cache(1000)
 
 for _, options in ipairs({ false, true }) do
@@ -220,6 +220,7 @@ end
 
 
 -- The record also has v, the format version: false if there is no hash.
+-- schedules/list.lua describes its field sl.
 function Settings.read(key, state_key)
     local record = Lib.read_record(key, FIELDS)
     local is_readable = record.v == Lib.SCHEMA or record.v == Lib.PACKED_SCHEMA
@@ -345,7 +346,8 @@ end
 
 
 -- Appends Q, the settings with the UUID in place of dlq, 1 if the queue
--- dead-letters at expiry, 1 if its rate limit holds receives back, and the warning.
+-- dead-letters at expiry, 1 if its rate limit holds receives back, 1 if it has the
+-- setting "schedules", and the warning.
 -- status has has_push_policy; with a rate limit, is_holding and is_pushed; and with
 -- a retry policy, lacks_push_policy.
 function Settings.append(reply, queue_id, record, dlq_uuid, status)
@@ -366,6 +368,7 @@ function Settings.append(reply, queue_id, record, dlq_uuid, status)
     reply[#reply + 1] = dlq_uuid ~= ''
         and Settings.dead_letters_on_expiry(record, status.has_push_policy) and 1 or 0
     reply[#reply + 1] = status.is_holding and 1 or 0
+    reply[#reply + 1] = record.sl and 1 or 0
 
     local warning = Settings.retention_warning(
         record.rp, dlq_uuid ~= '' and tonumber(record.mrc) or 0,

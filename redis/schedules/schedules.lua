@@ -1,57 +1,33 @@
--- The runs of queues_schedule.  nginx computes their times; this file decides
--- which node sends each.  A schedule's state is the field "c:NAME" of its
--- queue's settings hash, with these parts, separated by spaces:
+-- The runs of schedules, both those that nginx.conf declares and the entries of
+-- the setting "schedules".  nginx computes their times; this file decides which
+-- node sends each.  schedules/state.lua describes the state.
 --
---     through     no run up to this time (s) is sent any more
---     last_run    the time of the last run that was sent, or 0
---     seen        about when a node last declared the schedule (s)
---     timing      a checksum of its expression and time zone, or its interval
---     message     "G,id" of the last message, then ",gid:seq" in a FIFO queue
---
--- With overlap=skip, the last part makes the check one lookup.  A queue keeps
--- 200 states, and a new one replaces the state that has been unused for
--- longest.  So if a removed schedule returns unchanged, the gap counts as
--- downtime.  The node whose offer is accepted counts the runs between the old
--- and the new "through" as missed.
+-- A queue keeps 200 states of declared schedules, and a new one replaces the state
+-- that has been unused for longest.  So if a removed one returns unchanged, the
+-- gap counts as downtime.  The node whose offer is accepted counts the runs
+-- between the old and the new "through" as missed.
 
 local Schedules = ...
 local Fifo, FifoRequests = require('fifo.fifo'), require('fifo.send_requests')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Key, Queue = require('queue.key'), require('queue.queue')
 local SendStandard, Entry = require('queue.send_standard'), require('queue.entry')
-local Overrun = require('queue.overrun')
+local Keys, Overrun = require('queue.keys'), require('queue.overrun')
+local Report, ScheduleList = require('lib.report'), require('schedules.list')
+local ScheduleState = require('schedules.state')
 local call, concat = redis.call, table.concat
 local match, sub = string.match, string.sub
-local floor, max = math.floor, math.max
+local max, min = math.max, math.min
+local parse, settled = ScheduleState.parse, ScheduleState.settled
 
-local PREFIX = 'c:'
+local DECLARED, STORED = ScheduleState.DECLARED, ScheduleState.STORED
 local MAX_STATES = 200      -- per queue; twice what one node may declare
 local SEEN_INTERVAL = 60    -- s
+local MAX_CLAIM = 10        -- s
+local CLAIMS_PER_CALL = '50'
 
 -- Outcomes, as in ngx_queues_store_schedule.h.
 local NOT_DUE, SENT, SKIPPED, TOO_LATE = 0, 1, 2, 3
-
-
-local function parse(text)
-    local through, last_run, seen, timing, message
-        = match(text or '', '^(%d+) (%d+) (%d+) (%d+) (%S*)')
-
-    return through and { through = tonumber(through), seen = tonumber(seen),
-                         last_run = tonumber(last_run), timing = timing,
-                         message = message }
-end
-
-
-local function read(queue, name)
-    return parse(call('HGET', queue.settings, PREFIX .. name))
-end
-
-
-local function write(queue, name, state, now)
-    call('HSET', queue.settings, PREFIX .. name,
-         concat({ Lib.text(state.through), Lib.text(state.last_run),
-                  Lib.text(now), state.timing, state.message }, ' '))
-end
 
 
 -- No node can tell that the others have removed a schedule too.  So its state
@@ -60,7 +36,7 @@ local function make_room(queue)
     local count, oldest, oldest_seen = 0, nil, math.huge
 
     for field, text in pairs(Lib.by_name(call('HGETALL', queue.settings))) do
-        if sub(field, 1, #PREFIX) == PREFIX then
+        if sub(field, 1, #DECLARED) == DECLARED then
             local seen = (parse(text) or { seen = 0 }).seen
 
             count = count + 1
@@ -77,30 +53,73 @@ local function make_room(queue)
 end
 
 
--- Returns the schedule's state, which it creates if necessary, and the time.
-local function open(queue, settings, args)
-    local state, now = read(queue, args.name), floor(Context.now() / 1000)
-    local is_starting = args.after == 0
+-- Returns a declared schedule's state, which it creates if necessary.
+local function register(queue, settings, args, state)
+    local now, is_starting = ScheduleList.now(), args.after == 0
 
     if not state then
         make_room(queue)
 
         -- A running worker finds no state after the queue was recreated.
-        state = { through = is_starting and now
-                            or max(args.after, tonumber(settings.ct)),
-                  last_run = 0, timing = args.timing, message = '' }
+        state = ScheduleState.new(is_starting and now
+                                  or max(args.after, tonumber(settings.ct)), args.timing)
 
     -- Only at the start, or nodes that differ would reset each other's runs.
     elseif is_starting and state.timing ~= args.timing then
-        state.through, state.timing = max(state.through, now), args.timing
+        ScheduleState.retime(state, args.timing, now)
 
     elseif math.abs(now - state.seen) < SEEN_INTERVAL then
-        return state, now
+        return state
     end
 
-    write(queue, args.name, state, now)
+    ScheduleState.write(queue.settings, DECLARED .. args.name, state, now)
 
-    return state, now
+    return state
+end
+
+
+local function is_entry(args)
+    return (args.digest or '') ~= ''
+end
+
+
+-- Returns the schedule's state, and that of the other kind's schedule of the same
+-- name.  Returns nothing if an entry has changed since the node claimed it.
+local function open(queue, settings, args)
+    local fields = call('HMGET', queue.settings, DECLARED .. args.name,
+                        STORED .. args.name)
+    local declared, stored = parse(fields[1]), parse(fields[2])
+
+    if not is_entry(args) then
+        return register(queue, settings, args, declared), stored
+    end
+
+    stored = stored or ScheduleState.new(args.after, args.timing)
+
+    if args.digest == ScheduleList.digest(queue.settings, args.name)
+        and args.after == settled(stored, ScheduleList.now())
+    then
+        return stored, declared
+    end
+end
+
+
+-- Stores the state.  For an entry, that also ends the node's claim.
+local function save(queue, args, state)
+    if is_entry(args) then
+        state.due = args.next_run
+        ScheduleList.plan(queue.root, { Lib.text(state.due), queue.q .. ':' .. args.name })
+    end
+
+    ScheduleState.write(queue.settings, (is_entry(args) and STORED or DECLARED) .. args.name,
+                        state, ScheduleList.now())
+end
+
+
+local function run_reply(outcome, state, namesake, previous)
+    local through = state and settled(state, ScheduleList.now()) or 0
+
+    return { outcome, Context.now(), previous or through, through, namesake and 1 or 0 }
 end
 
 
@@ -141,36 +160,46 @@ local function send_run(queue, args)
 end
 
 
--- schedule_check: registers a schedule.  A new one, or one with a new timing,
--- starts now.  after is the latest through that the worker knows, or 0.
+-- schedule_check: registers a declared schedule.  A new one, or one with a new
+-- timing, starts now.  With a digest, it plans the next run of a claimed entry.
+-- after is the latest through that the worker knows, or 0.
 -- The reply has Redis's time (ms), and through before and after the call.
 -- Errors: NOQUEUE.
--- Cost: O(1); for a new schedule, O(fields of the settings hash).
+-- Cost: O(log entries); for a new schedule, O(fields of the settings hash).
 Schedules.schedule_check = Queue.with_settings(function(_, args, queue,
                                                          settings)
-    local state = open(queue, settings, args)
+    local state, namesake = open(queue, settings, args)
 
-    return { NOT_DUE, Context.now(), state.through, state.through }
+    if state and is_entry(args) then
+        save(queue, args, state)
+    end
+
+    return run_reply(NOT_DUE, state, namesake)
 end)
 
 
 -- schedule_send: as schedule_check, and sends a run without deduplication.
 -- The run must be later than through, and now must be in [run, next_run).
 -- A run that is over catch_up seconds late is settled without a message,
--- unless catch_up is 0.
+-- unless catch_up is 0.  previous_run is the run before it, or 0 if that is settled.
 -- group is empty for a standard queue.  length is that of the decoded body.
 -- Errors: those of send_standard or send_fifo; the run then stays due.
 -- Cost: that of a send.
 Schedules.schedule_send = Queue.with_settings(function(_, args, queue,
                                                         settings)
-    local state, now = open(queue, settings, args)
-    local previous, outcome = state.through, SKIPPED
+    local state, namesake = open(queue, settings, args)
+    local now, outcome = ScheduleList.now(), SKIPPED
+    local previous = state and settled(state, now)
 
-    if args.run <= previous or now < args.run or now >= args.next_run then
-        return { NOT_DUE, Context.now(), previous, previous }
+    if not state or args.run <= previous or now < args.run or now >= args.next_run then
+        return run_reply(NOT_DUE, state, namesake)
     end
 
-    if args.catch_up > 0 and now - args.run > args.catch_up then
+    -- The schedule is moving between nginx.conf and the API.
+    if namesake and namesake.last_run == args.run then
+        outcome = NOT_DUE
+
+    elseif args.catch_up > 0 and now - args.run > args.catch_up then
         outcome = TOO_LATE
 
     elseif not (args.skip_overlap and is_in_queue(queue, state.message)) then
@@ -183,25 +212,140 @@ Schedules.schedule_send = Queue.with_settings(function(_, args, queue,
         state.message, state.last_run, outcome = message, args.run, SENT
     end
 
-    state.through = args.run
-    write(queue, args.name, state, now)
+    -- If the namesake has sent runs in between, that time is no gap.
+    local is_covered = namesake and namesake.last_run > previous
 
-    return { outcome, Context.now(), previous, state.through }
+    ScheduleState.settle(state, args.run, not is_covered and args.previous_run or 0)
+    save(queue, args, state)
+
+    return run_reply(outcome, state, namesake, previous)
 end)
 
 
--- schedule_get: for each name, the time (s) after which the next run comes,
--- and that of the last one or 0.
+-- Appends a due entry to a reply.  Returns for how long it is claimed (s), or
+-- nothing if an older node has deleted its queue.
+local function claim(reply, root, member, score)
+    local queue_id, name = match(member, '^(.-):(.*)$')
+    local key, now = Keys.queue(root, queue_id), ScheduleList.now()
+    local entry, state = ScheduleList.read(key, name)
+
+    if not entry then
+        if call('EXISTS', Keys.hot(root, queue_id)) == 1 then
+            Report.damage('schedule "' .. name .. '" of que_' .. queue_id .. ' was lost')
+        end
+
+        return
+    end
+
+    local queue = call('HMGET', key, 'name', 'kind')
+
+    Context.spend(#entry.text)
+    Lib.append(reply, 'q' .. queue_id, queue[1] or '', queue[2] == 'fifo' and 1 or 0,
+               redis.sha1hex(entry.text), settled(state, now),
+               score > state.due and 1 or 0)
+    ScheduleList.append(reply, entry)
+
+    return max(1, min(score - state.due, MAX_CLAIM))
+end
+
+
+-- schedule_claim: the project's entries that are due.  The node must pass each to
+-- schedule_check or schedule_send.  Until that succeeds, the entry is due again
+-- after 1 to 10 seconds.  A claim only saves work: it does not decide who sends.
+-- next is the ms until more is due, or -1 if the project has no entries.
+-- Cost: O(50 * log entries).
+function Schedules.schedule_claim(root)
+    local index, now = ScheduleList.index(root), ScheduleList.now()
+    local reply, scores = { Context.now(), 0 }, {}
+
+    if ScheduleList.follow_clock(root) then
+        return reply
+    end
+
+    local due = call('ZRANGEBYSCORE', index, '0', Lib.text(now), 'WITHSCORES',
+                     'LIMIT', '0', CLAIMS_PER_CALL)
+
+    for position = 1, #due, 2 do
+        local member = due[position]
+        local succeeded, seconds = Report.attempt(claim, reply, root, member,
+                                                  tonumber(due[position + 1]))
+
+        if seconds or not succeeded then
+            Lib.append_pair(scores, Lib.text(now + (seconds or MAX_CLAIM)), member)
+        else
+            ScheduleList.unplan(root, member)
+        end
+
+        if Context.spent() then
+            break
+        end
+    end
+
+    ScheduleList.plan(root, scores)
+
+    local first = Lib.first_score(index, '0')
+
+    reply[2] = first and max(0, first * 1000 - Context.now()) or -1
+
+    return reply
+end
+
+
+-- Appends a SCHEDULE_STATE.
+local function append_state(reply, state)
+    local through, gap_end = settled(state, ScheduleList.now())
+
+    return Lib.append(reply, through, gap_end or 0, gap_end and settled(state, gap_end) or 0,
+                      state.last_run, state.due)
+end
+
+
+-- schedule_get: the states of the named declared schedules, and all entries.
+-- The runs from gap_end through gap_through were sent while the clock was ahead.
 -- Errors: NOQUEUE.
--- Cost: O(names).
-Schedules.schedule_get = Queue.with_settings(function(_, args, queue)
-    local reply, now = {}, floor(Context.now() / 1000)
+-- Cost: O(names + entries).
+Schedules.schedule_get = Queue.with_settings(function(root, args, queue, settings)
+    local now = ScheduleList.now()
+    local reply = { now, #args.names }
 
     for _, name in ipairs(args.names) do
-        local state = read(queue, name) or { through = 0, last_run = 0 }
+        append_state(reply, parse(call('HGET', queue.settings, DECLARED .. name))
+                            or ScheduleState.new(now))
+    end
 
-        Lib.append_pair(reply, max(state.through, now), state.last_run)
+    for _, name in ipairs(ScheduleList.names(settings)) do
+        local entry, state = ScheduleList.read(queue.settings, name)
+
+        if entry then
+            ScheduleList.append(append_state(reply, state), entry)
+        end
+
+        -- The index may have been lost.
+        if entry and state.due < now then
+            redis.pcall('ZADD', ScheduleList.index(root), 'NX', Lib.text(state.due),
+                        queue.q .. ':' .. name)
+        end
     end
 
     return reply
 end)
+
+
+-- schedule_create, schedule_update: queue_create and queue_update that also replace
+-- the setting "schedules", all or none.
+-- Errors are those of the wrapped function, SCHEDULE, PROJECTLIMIT and FULL.
+-- Cost: O(entries * log) more.
+local function with_entries(name, wrapped)
+    return function(root, args)
+        local entries, rest = ScheduleList.from_arguments(args)
+
+        if not entries then
+            return Report.wrong(name)
+        end
+
+        return wrapped(root, rest, entries)
+    end
+end
+
+Schedules.schedule_create = with_entries('schedule_create', Queue.queue_create)
+Schedules.schedule_update = with_entries('schedule_update', Queue.queue_update)

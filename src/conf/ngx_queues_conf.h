@@ -88,6 +88,7 @@ typedef struct {
     void                           *declared;      /* lists of queues_queue */
     void                           *enqueues;      /* and queues_enqueue */
     ngx_array_t                     schedules;     /* of src/api */
+    ngx_array_t                     time_zones;
 
     struct ngx_queues_gate_s       *gates;         /* lists of queues_gate */
     struct ngx_queues_wait_conf_s  *waits;         /* and queues_wait */

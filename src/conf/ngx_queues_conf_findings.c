@@ -106,6 +106,13 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "make sure that Redis has the right data, and run \"queuectl backlog "
         "check --remove\"" },
 
+    [NGX_QUEUES_CHECK_SCHEDULE_IGNORED] = {
+        ngx_string("schedule_ignored"), NGX_QUEUES_LEVEL_WARN,
+        "this node does not send the runs of that schedule from the API",
+        "rename or remove one of two schedules with the same name; for a "
+        "missing time zone, install or update tzdata and reload nginx; this "
+        "finding expires after 30 seconds" },
+
     [NGX_QUEUES_CHECK_NO_AOF] = {
         ngx_string("no_aof"), NGX_QUEUES_LEVEL_WARN,
         "a Redis crash loses all messages since the last snapshot",

@@ -257,6 +257,8 @@ typedef struct {
     ngx_uint_t                    backlog_measured; /* backlog_free is known */
     ngx_queues_stat_fault_t       backlog_faults[NGX_QUEUES_STAT_NFAULTS];
     ngx_queues_stat_volume_t      volume;
+
+    ngx_queues_stat_fault_t       ignored_schedule;
 } ngx_queues_stat_node_t;
 
 

@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
 # Two nodes send each run once on Redis Cluster, and wait for its replica.
+# The queues "set" and "set.fifo" get their schedules from the API.
 
 use strict;
 use warnings;
@@ -10,6 +11,7 @@ use Test::More;
 
 use NgxQueues::Enqueue 'project';
 use NgxQueues::RedisCluster;
+use NgxQueues::Schedules 'tick';
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
@@ -32,7 +34,11 @@ sub runs {
             ->{json}{messages} // [] };
 }
 
-for my $name (qw/jobs jobs.fifo/) {
+for my $queue ({ name => 'set' }, { name => 'set.fifo', kind => 'fifo' }) {
+    $first->client->post(project . '/queues', { %$queue, schedules => [ tick() ] });
+}
+
+for my $name (qw/jobs jobs.fifo set set.fifo/) {
     wait_for { runs($name) >= 2 } 60;
 
     my @runs = runs($name);
@@ -41,6 +47,13 @@ for my $name (qw/jobs jobs.fifo/) {
 }
 
 cmp_ok($redis->owner('ngxq:{acme/shop}')->calls('wait'), '>', 0, 'sends wait for the replica');
+
+$first->quit;
+$other->reload(drained => 20);
+
+my $count = runs('set');
+
+ok(wait_for(sub { runs('set') > $count }, 60), 'a new worker finds them in the registry');
 
 $_->finish for $other, $first;
 

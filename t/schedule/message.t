@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 
+use JSON::PP ();
 use Test::More;
 
 use NgxQueues::Clock;
@@ -76,7 +77,7 @@ subtest 'the Queues API' => sub {
     is_deeply($message->{attributes}, \%attributes, 'the attributes');
     is_deeply(queue($client, 'jobs')->{schedules},
               [{ name => 'report', cron => '30 2 * * *', timeZone => 'Europe/Berlin', lastRunAt => $run,
-                 nextRunAt => '2030-04-01T00:30:00Z' }], 'GetQueue');
+                 nextRunAt => '2030-04-01T00:30:00Z', declared => JSON::PP::true }], 'GetQueue');
 };
 
 subtest 'SQS' => sub {

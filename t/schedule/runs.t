@@ -7,6 +7,7 @@
 use strict;
 use warnings;
 
+use JSON::PP ();
 use List::Util 'sum';
 use POSIX 'strftime';
 use Test::More;
@@ -91,7 +92,8 @@ sub declare {
 
 sub purge { return client()->post(project . '/queues/jobs/purge', {}) }
 
-my %tick = (name => 'tick', cron => undef, everySeconds => 1, timeZone => 'UTC');
+my %tick = (name => 'tick', cron => undef, everySeconds => 1, timeZone => 'UTC',
+            declared => JSON::PP::true);
 
 subtest 'a new schedule starts with its next run' => sub {
     wait_for { states() };

@@ -1,7 +1,8 @@
 
 /*
  * Cron expressions: their syntax, clock changes in three zones, and random ones
- * against a search that asks libc about every minute.
+ * against a search that asks libc about every minute.  Every zone of the
+ * database must have the offsets that libc reads from it.
  */
 
 #include "unit.h"
@@ -9,7 +10,10 @@
 #include "text/ngx_queues_base_moment.h"
 #include "text/ngx_queues_base_text.h"
 
+#include <glob.h>
 
+
+#define ZONES   "/usr/share/zoneinfo/"
 #define DAY     86400
 #define WINDOW  (3 * DAY)
 
@@ -130,7 +134,8 @@ static const char  *invalid[][2] = {
 };
 
 
-static ngx_queues_base_zone_t  zone;
+static ngx_queues_base_period_t  periods[NGX_QUEUES_BASE_ZONE_PERIODS];
+static ngx_queues_base_zone_t    zone = { .periods = periods };
 
 
 static ngx_str_t
@@ -156,18 +161,36 @@ seconds(const char *text)
 
 /* also makes it libc's zone */
 
-static const ngx_queues_base_zone_t *
-load(const char *name)
+static void
+use_zone(const char *name, u_char *file, size_t size)
 {
-    if (setenv("TZ", name, 1) != 0) {
+    if (setenv("TZ", name, 1) != 0
+        || ngx_queues_base_zone_parse(&zone, &(ngx_str_t) { size, file })
+           != NGX_OK)
+    {
         abort();
     }
 
     tzset();
+}
 
-    if (ngx_queues_base_zone_sample(&zone) != NGX_OK) {
+
+static const ngx_queues_base_zone_t *
+load(const char *name)
+{
+    char    path[256];
+    FILE   *file;
+    u_char  content[16384];
+
+    snprintf(path, sizeof(path), ZONES "%s", name);
+
+    file = fopen(path, "rb");
+    if (file == NULL) {
         abort();
     }
+
+    use_zone(name, content, fread(content, 1, sizeof(content), file));
+    fclose(file);
 
     return strcmp(name, "UTC") == 0 ? NULL : &zone;
 }
@@ -437,9 +460,91 @@ test_random(const char *name, ngx_uint_t has_changes)
 }
 
 
+static int
+has_offset(time_t time, int64_t offset)
+{
+    struct tm  tm;
+
+    return localtime_r(&time, &tm) && tm.tm_gmtoff == offset;
+}
+
+
+/* at both ends of each period, and every 100 days */
+
+static int
+agrees_with_libc(void)
+{
+    int         ok;
+    int64_t     time, end;
+    ngx_uint_t  i;
+
+    for (ok = 1, i = 0; i <= zone.changes; i++) {
+        time = i ? periods[i].start : NGX_QUEUES_BASE_ZONE_FROM;
+        end = i < zone.changes ? periods[i + 1].start
+                               : NGX_QUEUES_BASE_ZONE_UNTIL;
+
+        for ( /* void */ ; time < end; time += 100 * DAY) {
+            ok &= has_offset(time, periods[i].offset);
+        }
+
+        ok &= has_offset(end - 1, periods[i].offset);
+    }
+
+    return ok;
+}
+
+
+static void
+test_database(void)
+{
+    int        ok;
+    size_t     i;
+    glob_t     found;
+    ngx_str_t  name = str("");
+
+    ok = glob(ZONES "[A-Z]*", GLOB_MARK, NULL, &found) == 0
+         && glob(ZONES "[A-Z]*/*", GLOB_MARK|GLOB_APPEND, NULL, &found) == 0
+         && glob(ZONES "[A-Z]*/*/*", GLOB_MARK|GLOB_APPEND, NULL, &found) == 0;
+
+    for (i = 0; ok && i < found.gl_pathc; i++) {
+        name = str(found.gl_pathv[i] + sizeof(ZONES) - 1);
+
+        if (name.data[name.len - 1] != '/') {
+            load((char *) name.data);
+            ok = agrees_with_libc();
+        }
+    }
+
+    unit_ok(ok && i > 400, "every zone has libc's offsets", &name);
+    globfree(&found);
+}
+
+
+/* a file with one type and no transitions, so that only its footer counts */
+
+static void
+test_footer(const char *rules)
+{
+    int        len;
+    u_char     file[200] = { 'T', 'Z', 'i', 'f', '2', [39] = 1 };
+    ngx_str_t  text = str(rules);
+
+    memcpy(file + 50, file, 50);
+    len = snprintf((char *) file + 100, 100, "\n%s\n", rules);
+
+    use_zone(rules, file, 100 + len);
+    unit_ok(agrees_with_libc(), "a footer", &text);
+}
+
+
 int
 main(void)
 {
+    test_database();
+    test_footer("<+1030>-10:30<+11>-11,M10.1.0,M4.5.6/-1:30:15");
+    test_footer("AAA3BBB,J59/24,J263");
+    test_footer("AAA+3BBB,59,300/50");
+
     test_cases();
     test_ranges();
 

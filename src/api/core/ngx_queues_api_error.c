@@ -104,6 +104,7 @@ ngx_queues_api_detailed_error(ngx_queues_store_code_e code)
 {
     switch (code) {
 
+    case NGX_QUEUES_STORE_BAD_SCHEDULE:
     case NGX_QUEUES_STORE_LIMIT:
         return NGX_QUEUES_API_INVALID_ARGUMENT;
 

@@ -16,6 +16,7 @@ typedef struct {
     ngx_queues_json_t  out;
     ngx_str_t          last;            /* empty: no page follows */
     ngx_uint_t         full;
+    ngx_uint_t         schedules;       /* "view=schedules" */
     ngx_uint_t         nqueues;
     ngx_uint_t         ndone;
     ngx_str_t          ids[NGX_QUEUES_API_PAGE_MAX];
@@ -160,7 +161,7 @@ ngx_queues_api_list_done(ngx_queues_api_t *api,
     ngx_queues_api_begin(api, &list->out, n * 512);
     ngx_queues_json_array(&list->out, "queues");
 
-    for (i = 0; i < n; i++) {
+    for (i = 0; i < n && !list->schedules; i++) {
         if (ngx_queues_api_permits(api, NULL, &queues[i].name)
             && ngx_queues_api_list_add(api, &queues[i]) != NGX_OK)
         {
@@ -177,6 +178,12 @@ ngx_queues_api_list_done(ngx_queues_api_t *api,
             ngx_queues_api_no_memory(api);
             return;
         }
+    }
+
+    if (list->schedules) {
+        ngx_queues_api_scheduler->list(api, &list->out, queues, n,
+                                       ngx_queues_api_list_step);
+        return;
     }
 
     ngx_queues_api_list_step(api);
@@ -215,13 +222,15 @@ ngx_queues_api_list(ngx_queues_api_t *api)
         return;
     }
 
-    if (view->data && !ngx_queues_text_is(view, "full")) {
+    list->full = view->data && ngx_queues_text_is(view, "full");
+    list->schedules = view->data && ngx_queues_text_is(view, "schedules");
+
+    if (view->data && !list->full && !list->schedules) {
         ngx_queues_api_invalid_input(api, "query parameter", &names[1],
-                                     "must be \"full\" or absent");
+                                  "must be \"full\", \"schedules\" or absent");
         return;
     }
 
-    list->full = (view->data != NULL);
     api->reply = ngx_queues_api_list_done;
 
     args = (ngx_queues_store_queue_list_t) { *prefix, after, size };

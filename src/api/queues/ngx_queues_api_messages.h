@@ -72,6 +72,12 @@ ngx_int_t ngx_queues_api_read_handle(ngx_queues_api_input_t *in, void *member);
 void ngx_queues_api_receipt_of(ngx_queues_store_receipt_t *receipt,
     ngx_queues_base_handle_t *handle);
 
+/* Read a message's "body", with its length, and its "attributes". */
+ngx_int_t ngx_queues_api_read_message_body(ngx_queues_api_input_t *in,
+    ngx_queues_store_send_t *message);
+ngx_int_t ngx_queues_api_read_attributes(ngx_queues_api_input_t *in,
+    ngx_str_t *attributes);
+
 /* The rule that an attribute, as JSON text, breaks; or NULL. */
 const char *ngx_queues_api_attribute_error(ngx_str_t *name,
     ngx_queues_base_json_value_t *value);

@@ -46,9 +46,28 @@ typedef struct {
 typedef void ngx_queues_api_queue_members_t(ngx_queues_api_t *api,
     ngx_queues_json_t *out, ngx_str_t *queue_name);
 
-/* Adds "schedules" to the open object of a queue, and responds with it. */
-typedef void ngx_queues_api_queue_ending_t(ngx_queues_api_t *api,
-    ngx_queues_json_t *out, ngx_str_t *queue_name);
+/* what the routes of queues need from src/api/schedules */
+typedef struct {
+    /* reads the array "schedules" into an ngx_queues_list_t */
+    ngx_queues_api_read_pt  read;
+
+    /* whether a queue may get those entries; NGX_ERROR after responding */
+    ngx_int_t  (*admit)(ngx_queues_api_t *api, ngx_queues_list_t *entries,
+                        ngx_str_t *queue_name);
+
+    /* a call may have changed the project's entries */
+    void       (*changed)(ngx_str_t *root);
+
+    /* adds "schedules" to the open object of a queue, and responds with it */
+    void       (*respond)(ngx_queues_api_t *api, ngx_uint_t status,
+                          ngx_queues_json_t *out,
+                          ngx_queues_store_queue_t *queue);
+
+    /* writes the queues that have schedules to an open array, and calls next */
+    void       (*list)(ngx_queues_api_t *api, ngx_queues_json_t *out,
+                       ngx_queues_store_queue_t *queues, ngx_uint_t n,
+                       ngx_queues_api_start_pt next);
+} ngx_queues_api_scheduler_t;
 
 
 #pragma GCC visibility push(hidden)
@@ -56,7 +75,7 @@ typedef void ngx_queues_api_queue_ending_t(ngx_queues_api_t *api,
 
 /* set by src/api/declared and src/api/schedules, which depend on this folder */
 extern ngx_queues_api_queue_members_t  *ngx_queues_api_queue_declaration;
-extern ngx_queues_api_queue_ending_t   *ngx_queues_api_queue_ending;
+extern ngx_queues_api_scheduler_t      *ngx_queues_api_scheduler;
 
 extern const ngx_queues_api_route_t  ngx_queues_api_queues_routes[];
 extern const ngx_queues_api_route_t  ngx_queues_api_messages_routes[];
@@ -169,6 +188,10 @@ ngx_int_t ngx_queues_api_settings_delay(ngx_queues_api_t *api,
 /* Answers what the store says of settings that were well-formed. */
 void ngx_queues_api_settings_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
+
+/* The field type of "schedules", which is kept in the request's context. */
+ngx_int_t ngx_queues_api_read_schedules(ngx_queues_api_input_t *in,
+    void *member);
 
 /* The field type of a queue's "retryPolicy": its stored form, an ngx_str_t. */
 ngx_int_t ngx_queues_api_read_queue_retry(ngx_queues_api_input_t *in,

@@ -52,7 +52,7 @@ static const ngx_queues_api_field_t  ngx_queues_api_message_fields[] = {
 };
 
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_api_read_message_body(ngx_queues_api_input_t *in,
     ngx_queues_store_send_t *message)
 {
@@ -115,7 +115,7 @@ ngx_queues_api_attribute_error(ngx_str_t *name,
 
 /* Attributes are stored as they were sent, byte for byte. */
 
-static ngx_int_t
+ngx_int_t
 ngx_queues_api_read_attributes(ngx_queues_api_input_t *in,
     ngx_str_t *attributes)
 {

@@ -192,6 +192,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_settings_fields[] = {
     { ngx_string("redrivePolicy"), ngx_queues_api_read_policy,
       .flags = NGX_QUEUES_API_ALWAYS },
     NGX_QUEUES_OPTION_SETTINGS(ngx_queues_api_setting_field)
+    { ngx_string("schedules"), ngx_queues_api_read_schedules,
+      .flags = NGX_QUEUES_API_ALWAYS },
     { ngx_string("state"), ngx_queues_api_read_queue_state, .data = "first" },
     ngx_queues_api_null_field
 };

@@ -2,22 +2,13 @@
 /* Parses and checks queues_schedule. */
 
 #include "ngx_queues_api_schedules.h"
-#include "../../base/message/ngx_queues_base_request.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
-#include "../../conf/ngx_queues_conf_time_zone.h"
-
-
-/* seconds */
-#define NGX_QUEUES_API_EVERY_MAX     604800
-#define NGX_QUEUES_API_CATCH_UP_MAX  31536000
-
-/* far more than a timer, a reload or a reconnect delays a punctual run */
-#define NGX_QUEUES_API_CATCH_UP_MIN  10
 
 
 /* an omitted parameter is empty or 0 */
 typedef struct {
     ngx_queues_api_schedule_t         schedule;
+    ngx_queues_schedule_entry_t       entry;
     ngx_str_t                         body;
     ngx_str_t                         uri;
     ngx_flag_t                        skip_overlap;
@@ -87,9 +78,9 @@ ngx_queues_api_schedule_cron(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
     const char  *rule;
 
-    given->schedule.expression = *value;
+    given->entry.cron = *value;
 
-    rule = ngx_queues_base_cron_parse(&given->schedule.cron, value);
+    rule = ngx_queues_base_cron_parse(&given->schedule.runner.cron, value);
     if (rule) {
         return rule;
     }
@@ -99,19 +90,14 @@ ngx_queues_api_schedule_cron(ngx_conf_t *cf, const ngx_queues_param_t *param,
 }
 
 
-/* schedules of one time zone share its table */
-
 static const char *
 ngx_queues_api_schedule_zone(ngx_conf_t *cf, const ngx_queues_param_t *param,
-    ngx_str_t *name, void *field)
+    ngx_str_t *name, void *conf)
 {
-    ngx_queues_api_schedule_t *schedule = field;
+    ngx_queues_api_schedule_parameters_t *given = conf;
+    ngx_queues_base_cron_t *cron = &given->schedule.runner.cron;
 
-    ngx_uint_t                  i;
-    ngx_queues_conf_main_t     *qmcf;
-    ngx_queues_api_schedule_t  *others;
-
-    if (schedule->cron.every) {
+    if (given->entry.every) {
         return "it needs \"cron=\", because \"every=\" runs at multiples of "
                "Unix time";
     }
@@ -122,21 +108,10 @@ ngx_queues_api_schedule_zone(ngx_conf_t *cf, const ngx_queues_param_t *param,
         return NULL;
     }
 
-    schedule->time_zone = *name;
+    given->entry.time_zone = *name;
+    cron->zone = ngx_queues_conf_time_zone(cf, name);
 
-    qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
-    others = qmcf->schedules.elts;
-
-    for (i = 0; i < qmcf->schedules.nelts; i++) {
-        if (ngx_queues_same_name(&others[i].time_zone, name)) {
-            schedule->cron.zone = others[i].cron.zone;
-            return NULL;
-        }
-    }
-
-    schedule->cron.zone = ngx_queues_conf_time_zone(cf, name);
-
-    return schedule->cron.zone ? NULL : NGX_CONF_ERROR;
+    return cron->zone ? NULL : NGX_CONF_ERROR;
 }
 
 
@@ -193,16 +168,15 @@ ngx_queues_api_schedule_uri(ngx_conf_t *cf, const ngx_queues_param_t *param,
 static const ngx_queues_param_t  ngx_queues_api_schedule_params[] = {
     { "cron", ngx_queues_api_schedule_cron, .flags = NGX_QUEUES_PARAM_SPACES },
     { "every", ngx_queues_param_seconds,
-      ngx_queues_api_schedule_field(schedule.cron.every),
+      ngx_queues_api_schedule_field(entry.every),
       .min = 1, .max = NGX_QUEUES_API_EVERY_MAX },
-    { "time_zone", ngx_queues_api_schedule_zone,
-      ngx_queues_api_schedule_field(schedule) },
+    { "time_zone", ngx_queues_api_schedule_zone, .flags = 0 },
     { "body", ngx_queues_api_schedule_body, ngx_queues_api_schedule_field(body),
       .flags = NGX_QUEUES_PARAM_SPACES },
     { "attribute", ngx_queues_api_schedule_attribute,
       .flags = NGX_QUEUES_API_ATTRIBUTE_FLAGS },
     { "group_id", ngx_queues_api_param_printable,
-      ngx_queues_api_schedule_field(schedule.call.group),
+      ngx_queues_api_schedule_field(entry.group),
       .max = NGX_QUEUES_API_ID_MAX,
       .fix = "specify 1 to 128 printable ASCII characters" },
     { "uri", ngx_queues_api_schedule_uri, ngx_queues_api_schedule_field(uri) },
@@ -210,60 +184,32 @@ static const ngx_queues_param_t  ngx_queues_api_schedule_params[] = {
       ngx_queues_api_schedule_field(skip_overlap),
       .words = (const char *const []) { "allow", "skip", NULL } },
     { "catch_up", ngx_queues_param_seconds,
-      ngx_queues_api_schedule_field(schedule.call.catch_up),
+      ngx_queues_api_schedule_field(entry.catch_up),
       .min = NGX_QUEUES_API_CATCH_UP_MIN, .max = NGX_QUEUES_API_CATCH_UP_MAX },
     { .name = NULL }
 };
 
 
-static char *
-ngx_queues_api_schedule_timing(ngx_conf_t *cf,
-    ngx_queues_api_schedule_t *schedule)
-{
-    ngx_str_t *expression = &schedule->expression;
-
-    uint32_t  checksum;
-
-    if ((expression->len > 0) == (schedule->cron.every > 0)) {
-        return ngx_queues_conf_reject(cf, &schedule->name,
-                                      "specify either \"cron=\" or \"every=\"");
-    }
-
-    ngx_crc32_init(checksum);
-    ngx_crc32_update(&checksum, expression->data, expression->len);
-    ngx_crc32_update(&checksum, schedule->time_zone.data,
-                     schedule->time_zone.len);
-
-    schedule->call.timing = schedule->cron.every ? schedule->cron.every
-                                                 : checksum;
-
-    return NGX_CONF_OK;
-}
-
-
-/* encodes the message once; a run only overwrites its time */
+/* encodes the body and the attributes as the API receives them */
 
 static ngx_int_t
 ngx_queues_api_schedule_message(ngx_conf_t *cf,
     ngx_queues_api_schedule_parameters_t *given)
 {
-    ngx_queues_store_offer_t *call = &given->schedule.call;
+    ngx_queues_schedule_entry_t *entry = &given->entry;
 
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
-    if (given->body.len == 0) {
-        ngx_str_set(&given->body, "{}");
-    }
+    entry->length = given->body.len;
 
-    call->length = given->body.len;
-    call->skip_overlap = given->skip_overlap;
+    if (entry->length) {
+        ngx_queues_json_init(&out, cf->pool, given->body.len);
+        ngx_queues_json_append_text(&out, &given->body);
 
-    ngx_queues_json_init(&out, cf->pool, given->body.len);
-    ngx_queues_json_append_text(&out, &given->body);
-
-    if (ngx_queues_json_finish(&out, &call->body) != NGX_OK) {
-        return NGX_ERROR;
+        if (ngx_queues_json_finish(&out, &entry->body) != NGX_OK) {
+            return NGX_ERROR;
+        }
     }
 
     ngx_queues_json_init(&out, cf->pool, 128);
@@ -278,36 +224,29 @@ ngx_queues_api_schedule_message(ngx_conf_t *cf,
         ngx_queues_json_string(&out, "ezgh.uri", &given->uri);
     }
 
-    ngx_queues_json_string(&out, NGX_QUEUES_BASE_SCHEDULE, &call->name);
-    ngx_queues_json_time(&out, NGX_QUEUES_BASE_SCHEDULED_FOR, 0);
     ngx_queues_json_end_object(&out);
 
-    return ngx_queues_json_finish(&out, &call->attributes);
+    return ngx_queues_json_finish(&out, &entry->attributes);
 }
 
 
-/* completes the message once the queue's kind is known */
-
-static ngx_int_t
-ngx_queues_api_schedule_finish(ngx_conf_t *cf,
-    ngx_queues_api_schedule_t *schedule)
+ngx_uint_t
+ngx_queues_api_schedule_is_declared(ngx_queues_conf_main_t *qmcf,
+    ngx_str_t *root, ngx_str_t *queue_name, ngx_str_t *name)
 {
-    ngx_queues_store_offer_t *call = &schedule->call;
+    ngx_queues_api_schedule_t *schedule = qmcf->schedules.elts;
 
-    if (call->group.len && !schedule->declared->fifo) {
-        if (ngx_queues_api_group_add(cf->pool, &call->group, &call->attributes)
-            != NGX_OK)
+    ngx_uint_t  i;
+
+    for (i = 0; i < qmcf->schedules.nelts; i++, schedule++) {
+        if (ngx_queues_api_is_schedule_of(schedule, root, queue_name)
+            && ngx_queues_same_name(&schedule->runner.call.entry.name, name))
         {
-            return NGX_ERROR;
+            return 1;
         }
-
-        call->group.len = 0;
     }
 
-    schedule->scheduled_for = call->attributes.data + call->attributes.len
-                            - (sizeof("\"}") - 1) - NGX_QUEUES_BASE_TIME_LEN;
-
-    return NGX_OK;
+    return 0;
 }
 
 
@@ -315,6 +254,8 @@ static char *
 ngx_queues_api_schedule_add(ngx_conf_t *cf, ngx_array_t *all,
     ngx_queues_api_schedule_t *schedule)
 {
+    ngx_str_t *name = &schedule->runner.call.entry.name;
+
     ngx_uint_t                  i, count;
     ngx_queues_api_schedule_t  *others, *added;
 
@@ -327,13 +268,13 @@ ngx_queues_api_schedule_add(ngx_conf_t *cf, ngx_array_t *all,
             continue;
         }
 
-        if (ngx_queues_same_name(&others[i].name, &schedule->name)) {
-            return ngx_queues_conf_reject(cf, &schedule->name,
+        if (ngx_queues_same_name(&others[i].runner.call.entry.name, name)) {
+            return ngx_queues_conf_reject(cf, name,
                                        "the name is duplicate for this queue");
         }
 
         if (++count > NGX_QUEUES_STORE_SCHEDULES_MAX) {
-            return ngx_queues_conf_reject(cf, &schedule->name,
+            return ngx_queues_conf_reject(cf, name,
                                        "a queue has at most 100 schedules");
         }
     }
@@ -373,24 +314,31 @@ ngx_queues_api_schedule_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
                                       "most 64 letters, digits, \"_\" or \"-\"");
     }
 
-    schedule->name = args[1];
-    schedule->call.name = args[1];
-    ngx_str_set(&schedule->time_zone, "");
-
     if (ngx_queues_api_address(cf, 2, &schedule->address) != NGX_CONF_OK
         || ngx_queues_params_read(cf, 3, ngx_queues_api_schedule_params, 0,
                                   &given)
            != NGX_CONF_OK
-        || ngx_queues_format(cf->pool, &schedule->label,
+        || ngx_queues_format(cf->pool, &schedule->runner.label,
                              "\"%V\" of queue \"%V\"", &args[1], &args[2])
            != NGX_OK
-        || ngx_queues_api_schedule_timing(cf, schedule) != NGX_CONF_OK
         || ngx_queues_api_schedule_message(cf, &given) != NGX_OK)
     {
         return NGX_CONF_ERROR;
     }
 
-    schedule->call.ref = schedule->address.ref;
+    if ((given.entry.cron.len > 0) == (given.entry.every > 0)) {
+        return ngx_queues_conf_reject(cf, &args[1],
+                                      "specify either \"cron=\" or \"every=\"");
+    }
+
+    given.entry.name = args[1];
+    given.entry.skip_overlap = given.skip_overlap;
+
+    ngx_queues_api_schedule_complete(&given.entry);
+
+    schedule->runner.cron.every = given.entry.every;
+    schedule->runner.call.entry = given.entry;
+    schedule->runner.call.ref = schedule->address.ref;
     qmcf->used = "queues_schedule";
 
     return ngx_queues_api_schedule_add(cf, &qmcf->schedules, schedule);
@@ -403,6 +351,8 @@ static const char *
 ngx_queues_api_schedule_link(ngx_queues_conf_main_t *qmcf,
     ngx_queues_api_schedule_t *schedule)
 {
+    ngx_queues_schedule_entry_t *entry = &schedule->runner.call.entry;
+
     ngx_queues_api_declared_t  *declared;
 
     declared = ngx_queues_api_declared_find(qmcf, &schedule->address.root,
@@ -411,20 +361,16 @@ ngx_queues_api_schedule_link(ngx_queues_conf_main_t *qmcf,
         return "declare the queue with \"queues_queue\"";
     }
 
-    if (schedule->call.group.len && !declared->fifo
+    if (entry->group.len && !declared->fifo
         && declared->settings.fair_groups != 1)
     {
         return NGX_QUEUES_API_GROUP_RULE;
     }
 
     if (declared->settings.max_bytes >= 0
-        && schedule->call.length > (uint64_t) declared->settings.max_bytes)
+        && entry->length > (uint64_t) declared->settings.max_bytes)
     {
         return "\"body=\" exceeds the queue's \"max_message_size=\"";
-    }
-
-    if (declared->fifo && schedule->call.group.len == 0) {
-        schedule->call.group = schedule->name;
     }
 
     schedule->declared = declared;
@@ -440,8 +386,6 @@ ngx_queues_api_schedules_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     const char                 *rule;
     ngx_queues_api_schedule_t  *schedule;
 
-    ngx_queues_api_queue_ending = ngx_queues_api_respond_with_schedules;
-
     schedule = qmcf->schedules.elts;
 
     for (i = 0; i < qmcf->schedules.nelts; i++, schedule++) {
@@ -450,13 +394,17 @@ ngx_queues_api_schedules_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         if (rule) {
             return ngx_queues_conf_error(cf,
                               "invalid \"queues_schedule %V %V\": %s",
-                              &schedule->name, &schedule->address.path, rule);
+                              &schedule->runner.call.entry.name,
+                              &schedule->address.path, rule);
         }
 
-        if (ngx_queues_api_schedule_finish(cf, schedule) != NGX_OK) {
+        if (ngx_queues_api_runner_init(&schedule->runner, cf->pool,
+                                       schedule->declared->fifo)
+            != NGX_OK)
+        {
             return NGX_ERROR;
         }
     }
 
-    return NGX_OK;
+    return ngx_queues_conf_load_time_zones(cf, qmcf);
 }

@@ -1,41 +1,184 @@
 
-/* The "schedules" of GetQueue. */
+/* The "schedules" of a queue's response, and of the list's "view=schedules". */
 
 #include "ngx_queues_api_schedules.h"
 
 
+/* seconds after which a run that is not sent is reported */
+#define NGX_QUEUES_API_OVERDUE  10
+
+
+/* a store result does not outlive its handler, so these are copies */
 typedef struct {
-    ngx_queues_json_t           out;
-    ngx_uint_t                  count;
-    ngx_queues_api_schedule_t  *schedules[NGX_QUEUES_STORE_SCHEDULES_MAX];
+    ngx_str_t                    ref;
+    ngx_str_t                    uuid;
+    ngx_str_t                    name;
+} ngx_queues_api_scheduled_t;
+
+
+typedef struct {
+    ngx_queues_json_t           *out;
+    ngx_queues_api_scheduled_t  *queue;       /* the one being read */
+    ngx_queues_api_scheduled_t  *end;
+    ngx_queues_api_runner_t     *declared[NGX_QUEUES_STORE_SCHEDULES_MAX];
+    ngx_uint_t                   ndeclared;
+
+    /* for one queue */
+    ngx_queues_json_t            response;
+    ngx_uint_t                   status;
+
+    /* for the list: how it continues, and its own context */
+    ngx_queues_api_start_pt      next;
+    void                        *data;
 } ngx_queues_api_schedules_t;
 
 
-static void
-ngx_queues_api_schedules_end(ngx_queues_api_t *api, ngx_queues_json_t *out)
-{
-    ngx_queues_json_end_array(out);
-
-    (void) ngx_queues_api_end(api, NGX_HTTP_OK, out);
-}
+static void ngx_queues_api_schedules_step(ngx_queues_api_t *api);
 
 
 static void
 ngx_queues_api_schedules_timing(ngx_queues_json_t *out,
-    ngx_queues_api_schedule_t *schedule)
+    ngx_queues_schedule_entry_t *entry, ngx_uint_t is_declared)
 {
     static ngx_str_t  utc = ngx_string("UTC");
 
-    if (schedule->cron.every) {
+    ngx_queues_json_string(out, "name", &entry->name);
+
+    if (entry->every) {
         ngx_queues_json_null(out, "cron");
-        ngx_queues_json_int(out, "everySeconds", schedule->cron.every);
+        ngx_queues_json_int(out, "everySeconds", entry->every);
 
     } else {
-        ngx_queues_json_string(out, "cron", &schedule->expression);
+        ngx_queues_json_string(out, "cron", &entry->cron);
     }
 
-    ngx_queues_json_string(out, "timeZone", schedule->time_zone.len
-                                            ? &schedule->time_zone : &utc);
+    ngx_queues_json_string(out, "timeZone", entry->time_zone.len
+                                            ? &entry->time_zone : &utc);
+    ngx_queues_json_bool(out, "declared", is_declared);
+}
+
+
+static void
+ngx_queues_api_schedules_options(ngx_queues_json_t *out,
+    ngx_queues_schedule_entry_t *entry)
+{
+    ngx_queues_json_escaped(out, "body", &entry->body);
+
+    if (entry->attributes.len) {
+        ngx_queues_json_raw(out, "attributes", &entry->attributes);
+    }
+
+    if (entry->group.len) {
+        ngx_queues_json_string(out, "groupId", &entry->group);
+    }
+
+    ngx_queues_json_cstring(out, "overlap",
+                            entry->skip_overlap ? "skip" : "allow");
+
+    if (entry->catch_up) {
+        ngx_queues_json_int(out, "catchUpSeconds", entry->catch_up);
+    }
+}
+
+
+/* cron is NULL if this node sends no runs.  Returns 1 if a run is overdue. */
+
+static ngx_uint_t
+ngx_queues_api_schedules_runs(ngx_queues_json_t *out,
+    ngx_queues_base_cron_t *cron, ngx_queues_schedule_state_t *state,
+    int64_t now)
+{
+    int64_t  due, next;
+
+    due = state->due;
+
+    if (cron) {
+        next = ngx_queues_base_cron_next(cron, state->through);
+        due = ngx_max(due, next);
+
+        if (next <= now) {
+            next = ngx_queues_base_cron_next(cron, now);
+        }
+
+        if (state->gap_end && next >= state->gap_end) {
+            next = ngx_queues_base_cron_next(cron, state->gap_through);
+        }
+
+        ngx_queues_json_time(out, "nextRunAt", next);
+
+    } else {
+        ngx_queues_json_null(out, "nextRunAt");
+    }
+
+    if (state->last_run) {
+        ngx_queues_json_time(out, "lastRunAt", state->last_run);
+
+    } else {
+        ngx_queues_json_null(out, "lastRunAt");
+    }
+
+    if (now - due <= NGX_QUEUES_API_OVERDUE) {
+        return 0;
+    }
+
+    ngx_queues_json_time(out, "overdueSince", due);
+
+    return 1;
+}
+
+
+static void
+ngx_queues_api_schedules_write(ngx_queues_api_t *api,
+    ngx_queues_store_schedules_t *reply)
+{
+    ngx_queues_api_schedules_t *ctx = api->data;
+    ngx_queues_json_t *out = ctx->out;
+    ngx_queues_schedule_state_t *states = reply->schedules.elts;
+    ngx_queues_store_schedule_t *stored = reply->entries.elts;
+
+    ngx_uint_t              i, runs, is_overdue;
+    ngx_queues_base_cron_t  cron;
+
+    ngx_queues_json_array(out, "schedules");
+
+    for (i = 0; i < ctx->ndeclared && i < reply->schedules.nelts; i++) {
+        ngx_queues_json_object(out, NULL);
+        ngx_queues_api_schedules_timing(out, &ctx->declared[i]->call.entry, 1);
+        (void) ngx_queues_api_schedules_runs(out, &ctx->declared[i]->cron,
+                                             &states[i], reply->now);
+        ngx_queues_json_end_object(out);
+    }
+
+    for (is_overdue = 0, i = 0; i < reply->entries.nelts; i++, stored++) {
+        ngx_queues_json_object(out, NULL);
+        ngx_queues_api_schedules_timing(out, &stored->entry, 0);
+
+        if (ctx->next == NULL) {
+            ngx_queues_api_schedules_options(out, &stored->entry);
+        }
+
+        runs = ngx_queues_api_schedule_compile(api->qmcf, &stored->entry, &cron)
+               == NGX_OK;
+
+        if (ngx_queues_api_schedule_is_declared(api->qmcf, &api->root,
+                                        &ctx->queue->name, &stored->entry.name))
+        {
+            ngx_queues_json_bool(out, "overridden", 1);
+            runs = 0;
+        }
+
+        is_overdue |= ngx_queues_api_schedules_runs(out, runs ? &cron : NULL,
+                                                    &stored->state, reply->now);
+        ngx_queues_json_end_object(out);
+    }
+
+    ngx_queues_json_end_array(out);
+
+    /* the registry may have lost the project */
+
+    if (is_overdue) {
+        ngx_queues_api_entries_changed(&api->root);
+    }
 }
 
 
@@ -44,80 +187,192 @@ ngx_queues_api_schedules_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_api_schedules_t *ctx = api->data;
-    ngx_queues_store_schedules_t *reply = result->reply;
+    ngx_queues_api_scheduled_t *queue = ctx->queue;
 
-    ngx_uint_t                    i;
-    ngx_queues_api_schedule_t    *schedule;
-    ngx_queues_store_schedule_t  *stored;
+    ngx_str_t                     id = { queue->ref.len - 1,
+                                         queue->ref.data + 1 };
+    ngx_queues_store_schedules_t  deleted = { .now = 0 };
 
-    stored = reply->schedules.elts;
-
-    for (i = 0; i < ctx->count && i < reply->schedules.nelts; i++) {
-        schedule = ctx->schedules[i];
-
-        ngx_queues_json_object(&ctx->out, NULL);
-        ngx_queues_json_string(&ctx->out, "name", &schedule->name);
-        ngx_queues_api_schedules_timing(&ctx->out, schedule);
-        ngx_queues_json_time(&ctx->out, "nextRunAt",
-                 ngx_queues_base_cron_next(&schedule->cron, stored[i].after));
-
-        if (stored[i].last_run) {
-            ngx_queues_json_time(&ctx->out, "lastRunAt", stored[i].last_run);
-
-        } else {
-            ngx_queues_json_null(&ctx->out, "lastRunAt");
-        }
-
-        ngx_queues_json_end_object(&ctx->out);
+    if (result->code != NGX_QUEUES_STORE_OK
+        && result->code != NGX_QUEUES_STORE_NO_QUEUE)
+    {
+        ngx_queues_api_store_error(api, result);
+        return;
     }
 
-    ngx_queues_api_schedules_end(api, &ctx->out);
+    if (ctx->next == NULL) {
+        ngx_queues_api_schedules_write(api, result->code == NGX_QUEUES_STORE_OK
+                                            ? result->reply : &deleted);
+        (void) ngx_queues_api_end(api, ctx->status, ctx->out);
+        return;
+    }
+
+    if (result->code == NGX_QUEUES_STORE_OK) {
+        ngx_queues_json_object(ctx->out, NULL);
+        ngx_queues_json_string(ctx->out, "queueId", &queue->uuid);
+        ngx_queues_json_format(ctx->out, "queue", "que_%V", &id);
+        ngx_queues_json_string(ctx->out, "name", &queue->name);
+        ngx_queues_api_schedules_write(api, result->reply);
+        ngx_queues_json_end_object(ctx->out);
+    }
+
+    if (!ngx_queues_api_abandoned(api)) {
+        ctx->queue++;
+        ngx_queues_api_schedules_step(api);
+    }
+}
+
+
+/* Counts a queue's declared schedules.  "found" may be NULL. */
+
+static ngx_uint_t
+ngx_queues_api_schedules_declared(ngx_queues_api_t *api, ngx_str_t *queue_name,
+    ngx_queues_api_runner_t **found)
+{
+    ngx_queues_api_schedule_t *schedule = api->qmcf->schedules.elts;
+
+    ngx_uint_t  i, n;
+
+    for (n = 0, i = 0; i < api->qmcf->schedules.nelts; i++, schedule++) {
+        if (ngx_queues_api_is_schedule_of(schedule, &api->root, queue_name)) {
+            if (found) {
+                found[n] = &schedule->runner;
+            }
+
+            n++;
+        }
+    }
+
+    return n;
+}
+
+
+#define ngx_queues_api_has_schedules(api, queue)                              \
+    ((queue)->has_schedules                                                   \
+     || ngx_queues_api_schedules_declared(api, &(queue)->name, NULL))
+
+
+/* A call reads one queue, which bounds the work in Redis and in the worker. */
+
+static void
+ngx_queues_api_schedules_step(ngx_queues_api_t *api)
+{
+    ngx_queues_api_schedules_t *ctx = api->data;
+
+    ngx_str_t                          names[NGX_QUEUES_STORE_SCHEDULES_MAX];
+    ngx_uint_t                         i;
+    ngx_queues_store_schedule_names_t  args;
+
+    if (ctx->next && ctx->queue == ctx->end) {
+        api->data = ctx->data;
+        ctx->next(api);
+        return;
+    }
+
+    ctx->ndeclared = ngx_queues_api_schedules_declared(api, &ctx->queue->name,
+                                                       ctx->declared);
+
+    for (i = 0; i < ctx->ndeclared; i++) {
+        names[i] = ctx->declared[i]->call.entry.name;
+    }
+
+    args.ref = ctx->queue->ref;
+    args.names = (ngx_queues_list_t) { names, ctx->ndeclared };
+
+    ngx_queues_api_invoke_any(api, ngx_queues_store_schedule_get, &args,
+                              ngx_queues_api_schedules_done);
+}
+
+
+/* Makes the context for up to n queues.  NULL after an error response. */
+
+static ngx_queues_api_schedules_t *
+ngx_queues_api_schedules_context(ngx_queues_api_t *api, ngx_uint_t n)
+{
+    void *data = api->data;
+
+    ngx_queues_api_schedules_t  *ctx;
+
+    ctx = ngx_queues_api_context(api, sizeof(*ctx) + n * sizeof(*ctx->queue));
+
+    if (ctx) {
+        ctx->data = data;
+        ctx->queue = (ngx_queues_api_scheduled_t *) &ctx[1];
+        ctx->end = ctx->queue;
+    }
+
+    return ctx;
+}
+
+
+static ngx_int_t
+ngx_queues_api_schedules_add(ngx_queues_api_t *api,
+    ngx_queues_store_queue_t *queue)
+{
+    ngx_pool_t *pool = api->op->pool;
+    ngx_queues_api_schedules_t *ctx = api->data;
+    ngx_queues_api_scheduled_t *copy = ctx->end++;
+
+    return ngx_queues_format(pool, &copy->ref, "q%V", &queue->id) == NGX_OK
+           && ngx_queues_format(pool, &copy->uuid, "%V", &queue->uuid) == NGX_OK
+           && ngx_queues_format(pool, &copy->name, "%V", &queue->name) == NGX_OK
+           ? NGX_OK : ngx_queues_api_no_memory(api);
 }
 
 
 void
-ngx_queues_api_respond_with_schedules(ngx_queues_api_t *api,
-    ngx_queues_json_t *out, ngx_str_t *queue_name)
+ngx_queues_api_schedules_respond(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_queues_json_t *out, ngx_queues_store_queue_t *queue)
 {
-    ngx_str_t                          names[NGX_QUEUES_STORE_SCHEDULES_MAX];
-    ngx_uint_t                         i;
-    ngx_queues_api_schedules_t        *ctx;
-    ngx_queues_api_schedule_t         *schedules;
-    ngx_queues_store_schedule_names_t  args;
+    ngx_queues_api_schedules_t  *ctx;
 
-    ngx_queues_json_array(out, "schedules");
+    if (!ngx_queues_api_has_schedules(api, queue)) {
+        ngx_queues_json_array(out, "schedules");
+        ngx_queues_json_end_array(out);
 
-    ctx = NULL;
-    schedules = api->qmcf->schedules.elts;
-
-    for (i = 0; i < api->qmcf->schedules.nelts; i++) {
-        if (!ngx_queues_api_is_schedule_of(&schedules[i], &api->root,
-                                           queue_name))
-        {
-            continue;
-        }
-
-        if (ctx == NULL) {
-            ctx = ngx_queues_api_context(api, sizeof(*ctx));
-            if (ctx == NULL) {
-                return;
-            }
-        }
-
-        names[ctx->count] = schedules[i].name;
-        ctx->schedules[ctx->count++] = &schedules[i];
-    }
-
-    if (ctx == NULL) {
-        ngx_queues_api_schedules_end(api, out);
+        (void) ngx_queues_api_end(api, status, out);
         return;
     }
 
-    ctx->out = *out;
+    ctx = ngx_queues_api_schedules_context(api, 1);
 
-    args.ref = api->ref;
-    args.names = (ngx_queues_list_t) { names, ctx->count };
+    if (ctx && ngx_queues_api_schedules_add(api, queue) == NGX_OK) {
+        ctx->response = *out;
+        ctx->out = &ctx->response;
+        ctx->status = status;
 
-    ngx_queues_api_invoke(api, ngx_queues_store_schedule_get, &args,
-                          ngx_queues_api_schedules_done);
+        ngx_queues_api_schedules_step(api);
+    }
+}
+
+
+void
+ngx_queues_api_schedules_list(ngx_queues_api_t *api, ngx_queues_json_t *out,
+    ngx_queues_store_queue_t *queues, ngx_uint_t n,
+    ngx_queues_api_start_pt next)
+{
+    ngx_uint_t                   i;
+    ngx_queues_api_schedules_t  *ctx;
+
+    static ngx_str_t  get = ngx_string("queues.get");
+
+    ctx = ngx_queues_api_schedules_context(api, n);
+    if (ctx == NULL) {
+        return;
+    }
+
+    for (i = 0; i < n; i++) {
+        if (ngx_queues_api_has_schedules(api, &queues[i])
+            && ngx_queues_api_permits(api, NULL, &queues[i].name)
+            && ngx_queues_api_permits(api, &get, &queues[i].name)
+            && ngx_queues_api_schedules_add(api, &queues[i]) != NGX_OK)
+        {
+            return;
+        }
+    }
+
+    ctx->out = out;
+    ctx->next = next;
+
+    ngx_queues_api_schedules_step(api);
 }

@@ -263,6 +263,11 @@ ngx_queues_redis_finding_of_setup(ngx_queues_conf_main_t *qmcf,
                 && *ngx_queues_stat_node->removed_parameters)
                ? ngx_queues_stat_node->removed_parameters : NULL;
 
+    case NGX_QUEUES_CHECK_SCHEDULE_IGNORED:
+        return ngx_queues_stat_fault_lasts(
+                                        &ngx_queues_stat_node->ignored_schedule)
+               ? ngx_queues_stat_node->ignored_schedule.evidence : NULL;
+
     case NGX_QUEUES_CHECK_NO_REPLICA_WAIT:
         failed = ngx_queues_conf_lacks_replica_wait(&qmcf->redis);
         break;
@@ -403,6 +408,7 @@ ngx_queues_redis_risk(ngx_queues_conf_main_t *qmcf, ngx_queues_check_e check)
         || check == NGX_QUEUES_CHECK_TLS_UNVERIFIED
         || check == NGX_QUEUES_CHECK_PROJECT_FULL
         || check == NGX_QUEUES_CHECK_REMOVED_PARAMETER
+        || check == NGX_QUEUES_CHECK_SCHEDULE_IGNORED
         || check == NGX_QUEUES_CHECK_DATA_LOSS
         || check == NGX_QUEUES_CHECK_DECLARATION_FAILING
         || (ngx_queues_check_bit(check) & NGX_QUEUES_CHECKS_OF_BACKLOG))

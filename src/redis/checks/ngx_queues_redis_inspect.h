@@ -24,6 +24,7 @@
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_REMOVED_PARAMETER)              \
      & ~NGX_QUEUES_CHECKS_OF_BACKLOG                                          \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_REPLICA_WAIT)                \
+     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_SCHEDULE_IGNORED)               \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_SENDS_PAUSED)                   \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_MISSING_REPLICA)                \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_LOW_QUORUM)                     \

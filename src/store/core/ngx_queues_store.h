@@ -30,6 +30,7 @@ typedef enum {
     NGX_QUEUES_STORE_LIMIT,              /* detail names the limit */
     NGX_QUEUES_STORE_QUEUE_FULL,         /* detail explains these two */
     NGX_QUEUES_STORE_PROJECT_LIMIT,
+    NGX_QUEUES_STORE_BAD_SCHEDULE,       /* detail quotes the field first */
 
     NGX_QUEUES_STORE_IS_FIFO,            /* send, without groups */
     NGX_QUEUES_STORE_NOT_FIFO,           /* send with groups, update */

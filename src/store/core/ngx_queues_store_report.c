@@ -38,6 +38,9 @@ static ngx_queues_store_failure_t  ngx_queues_store_failures[] = {
       .reason = "the queue is full" },
     { ngx_string("PROJECTLIMIT "), NGX_QUEUES_STORE_PROJECT_LIMIT,
       .reason = "the project has reached its limit" },
+    { ngx_string("SCHEDULE "), NGX_QUEUES_STORE_BAD_SCHEDULE,
+      .reason = "a schedule from the API needs fair groups or a larger message "
+                "size; keep that setting, or change the schedule" },
     { ngx_string("LIMIT "), NGX_QUEUES_STORE_LIMIT,
       .reason = "limit exceeded" },
     { .reason = NULL }
@@ -80,6 +83,7 @@ ngx_queues_store_failure(ngx_str_t *root, ngx_str_t *text,
     result->detail.len = (suffix ? suffix : last) - start;
 
     if (failure->code != NGX_QUEUES_STORE_LIMIT
+        && failure->code != NGX_QUEUES_STORE_BAD_SCHEDULE
         && failure->logged != ngx_time())
     {
         failure->logged = ngx_time();

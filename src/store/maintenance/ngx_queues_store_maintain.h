@@ -16,6 +16,9 @@
 
 #define NGX_QUEUES_STORE_REGISTRY      "ngxq:{ngxq:projects}"
 
+/* precedes the root in the registry's member for a project's schedules */
+#define NGX_QUEUES_STORE_SCHEDULED     "s:"
+
 /* ms for which a lease outlasts the moment of its holder, as in maintain */
 #define NGX_QUEUES_STORE_GRACE         2000
 
@@ -100,6 +103,14 @@ void ngx_queues_store_note_exit(void);
 void ngx_queues_store_note_now(ngx_queues_store_project_t *p, ngx_msec_t ms);
 void ngx_queues_store_note_soon(ngx_queues_store_project_t *p, ngx_msec_t ms);
 void ngx_queues_store_note_nothing(ngx_queues_store_project_t *p);
+
+/*
+ * Records that a project's schedules are next due in ms, or never for -1.  The
+ * hook is called for the projects that the registry returns, and to retry after
+ * a failure.  src/api/schedules sets it.
+ */
+void ngx_queues_store_note_schedules(ngx_str_t *root, int64_t ms);
+extern void  (*ngx_queues_store_schedules_due)(ngx_str_t *root, int64_t ms);
 
 
 /*

@@ -10,6 +10,10 @@
 
 #define NGX_QUEUES_STORE_NOTE_GAP  20      /* ms between calls */
 
+#define NGX_QUEUES_STORE_NOTE_RETRY  5000  /* ms, for schedules */
+
+
+void  (*ngx_queues_store_schedules_due)(ngx_str_t *root, int64_t ms);
 
 static ngx_queues_store_batch_t  ngx_queues_store_note;
 
@@ -126,4 +130,70 @@ ngx_queues_store_note_nothing(ngx_queues_store_project_t *p)
     p->nothing = 1;
 
     ngx_queues_store_note_put(p, &ngx_queues_store_note.later);
+}
+
+
+static void
+ngx_queues_store_note_schedules_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
+{
+    ngx_str_t *root = data;
+
+    /* a timeout is followed by the call's real end */
+
+    if (rc == NGX_QUEUES_REDIS_TIMEOUT) {
+        return;
+    }
+
+    if (rc != NGX_QUEUES_REDIS_OK && !ngx_exiting && !ngx_terminate) {
+        ngx_queues_store_schedules_due(root, NGX_QUEUES_STORE_NOTE_RETRY);
+
+        if (ngx_queues_store_ready(&ngx_queues_store_note_kind.key)) {
+            ngx_queues_store_note_failed(ngx_queues_redis_result_text(rc));
+        }
+    }
+
+    ngx_free(root);
+}
+
+
+void
+ngx_queues_store_note_schedules(ngx_str_t *root, int64_t ms)
+{
+    ngx_str_t                      *copy;
+    ngx_queues_store_batch_row_t    row;
+    ngx_queues_store_batch_args_t   args = { { &row, 1 } };
+
+    /* a member that stays costs only one call */
+
+    if (ms < 0 && ngx_queues_redis_blocked(&ngx_queues_store_note_kind.key)) {
+        return;
+    }
+
+    row.root.len = sizeof(NGX_QUEUES_STORE_SCHEDULED) - 1 + root->len;
+
+    copy = ngx_alloc(sizeof(ngx_str_t) + row.root.len, ngx_cycle->log);
+    if (copy == NULL) {
+        ngx_queues_store_schedules_due(root, NGX_QUEUES_STORE_NOTE_RETRY);
+        return;
+    }
+
+    row.root.data = (u_char *) &copy[1];
+
+    copy->len = root->len;
+    copy->data = ngx_sprintf(row.root.data, NGX_QUEUES_STORE_SCHEDULED "%V",
+                             root)
+                 - root->len;
+
+    row.delay.data = row.digits;
+    row.delay.len = ngx_sprintf(row.digits, "%L", ms) - row.digits;
+
+    if (ngx_queues_store_invoke_raw(&ngx_queues_store_project_note_function,
+                                    &ngx_queues_store_note_kind.key, &args,
+                                    ngx_queues_store_note_schedules_done, copy)
+        != NGX_OK)
+    {
+        ngx_free(copy);
+        ngx_queues_store_schedules_due(root, NGX_QUEUES_STORE_NOTE_RETRY);
+    }
 }

@@ -133,6 +133,7 @@ ngx_queues_store_registry_sweep(ngx_queues_redis_reply_t *reply)
             && ngx_queues_store_root_name(root, &name) == NGX_OK)
         {
             ngx_queues_store_maintain_adopt(root, -NGX_QUEUES_STORE_GRACE);
+            ngx_queues_store_schedules_due(root, 0);
         }
     }
 
@@ -143,7 +144,7 @@ ngx_queues_store_registry_sweep(ngx_queues_redis_reply_t *reply)
 static ngx_int_t
 ngx_queues_store_registry_page(ngx_queues_redis_reply_t *reply)
 {
-    ngx_str_t                        name;
+    ngx_str_t                        name, root;
     ngx_uint_t                       i;
     ngx_queues_store_due_t          *due;
     ngx_queues_store_due_project_t  *p;
@@ -159,6 +160,12 @@ ngx_queues_store_registry_page(ngx_queues_redis_reply_t *reply)
     for (i = 0, p = due->projects.elts; i < due->projects.nelts; i++, p++) {
         if (ngx_queues_store_root_name(&p->root, &name) == NGX_OK) {
             ngx_queues_store_maintain_adopt(&p->root, p->left);
+
+        } else if (ngx_queues_conf_after(&p->root, NGX_QUEUES_STORE_SCHEDULED,
+                                         &root)
+                   && ngx_queues_store_root_name(&root, &name) == NGX_OK)
+        {
+            ngx_queues_store_schedules_due(&root, p->left);
         }
     }
 

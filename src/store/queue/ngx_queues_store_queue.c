@@ -283,6 +283,7 @@ const ngx_queues_column_t  ngx_queues_store_queue_columns[] = {
                              ngx_queues_store_later_columns),
     ngx_queues_column(ngx_queues_store_queue_t, dead_letters_on_expiry, FLAG),
     ngx_queues_column(ngx_queues_store_queue_t, rate_limited, FLAG),
+    ngx_queues_column(ngx_queues_store_queue_t, has_schedules, FLAG),
     ngx_queues_column(ngx_queues_store_queue_t, warning, TEXT),
     ngx_queues_null_column
 };

@@ -40,6 +40,7 @@ typedef struct {
     int64_t                      updated;
     ngx_uint_t                   dead_letters_on_expiry;
     ngx_uint_t                   rate_limited;    /* a receive has waited */
+    ngx_uint_t                   has_schedules;   /* from the API */
     ngx_str_t                    warning;    /* or empty */
 } ngx_queues_store_queue_t;
 

@@ -1,14 +1,14 @@
 
-/* The runs of queues_schedule: see redis/schedules/schedules.lua. */
+/* Schedules and their runs: see redis/schedules/schedules.lua. */
 
 #ifndef _NGX_QUEUES_STORE_SCHEDULE_H_INCLUDED_
 #define _NGX_QUEUES_STORE_SCHEDULE_H_INCLUDED_
 
 
-#include "../core/ngx_queues_store_function.h"
+#include "ngx_queues_store_queue.h"
 
 
-#define NGX_QUEUES_STORE_SCHEDULES_MAX  100     /* of a queue */
+#define NGX_QUEUES_STORE_SCHEDULES_MAX  100     /* per queue and kind */
 
 
 typedef enum {
@@ -19,23 +19,36 @@ typedef enum {
 } ngx_queues_store_run_outcome_e;
 
 
+/* a schedule's definition; an omitted value is empty or 0 */
+typedef struct {
+    ngx_str_t          name;
+    uint64_t           timing;
+    int64_t            every;
+    int64_t            catch_up;
+    ngx_uint_t         skip_overlap;
+    uint64_t           length;       /* of the decoded body */
+    ngx_str_t          cron;
+    ngx_str_t          time_zone;    /* empty for UTC */
+    ngx_str_t          group;
+    ngx_str_t          body;         /* these two are raw JSON text */
+    ngx_str_t          attributes;
+} ngx_queues_schedule_entry_t;
+
+
 /* Times are Unix seconds on Redis's clock. */
 
 typedef struct {
-    ngx_str_t          ref;
-    ngx_str_t          name;
-    uint64_t           timing;
-    int64_t            after;
+    ngx_str_t                    ref;
+    ngx_queues_schedule_entry_t  entry;
+    ngx_str_t                    digest;       /* empty if it is declared */
+    int64_t                      after;
+    int64_t                      next_run;
 
     /* only for a send */
-    int64_t            run;
-    int64_t            next_run;
-    int64_t            catch_up;     /* 0: no limit */
-    ngx_uint_t         skip_overlap;
-    uint64_t           length;
-    ngx_str_t          group;
-    ngx_str_t          body;
-    ngx_str_t          attributes;
+    int64_t                      run;
+    int64_t                      previous_run;
+    ngx_str_t                    group;        /* of the message */
+    ngx_str_t                    attributes;
 } ngx_queues_store_offer_t;
 
 
@@ -44,7 +57,26 @@ typedef struct {
     int64_t            now_ms;
     int64_t            previous;
     int64_t            through;
+    ngx_uint_t         has_namesake; /* among the other kind of schedules */
 } ngx_queues_store_run_reply_t;
+
+
+typedef struct {
+    ngx_str_t                    ref;
+    ngx_str_t                    queue_name;
+    ngx_uint_t                   is_fifo;
+    ngx_str_t                    digest;
+    int64_t                      through;
+    ngx_uint_t                   is_retry;
+    ngx_queues_schedule_entry_t  entry;
+} ngx_queues_schedule_claim_t;
+
+
+typedef struct {
+    int64_t            now_ms;
+    int64_t            next;         /* ms; -1: never */
+    ngx_queues_list_t  claims;
+} ngx_queues_schedule_claims_t;
 
 
 typedef struct {
@@ -54,14 +86,31 @@ typedef struct {
 
 
 typedef struct {
-    int64_t            after;
+    int64_t            through;
+    int64_t            gap_end;      /* 0 unless the clock went back */
+    int64_t            gap_through;
     int64_t            last_run;
+    int64_t            due;
+} ngx_queues_schedule_state_t;
+
+
+typedef struct {
+    ngx_queues_schedule_state_t  state;
+    ngx_queues_schedule_entry_t  entry;
 } ngx_queues_store_schedule_t;
 
 
 typedef struct {
-    ngx_queues_list_t  schedules;
+    int64_t            now;
+    ngx_queues_list_t  schedules;    /* the states of the declared ones */
+    ngx_queues_list_t  entries;      /* of ngx_queues_store_schedule_t */
 } ngx_queues_store_schedules_t;
+
+
+typedef struct {
+    ngx_queues_list_t          entries;
+    ngx_queues_store_update_t  update;
+} ngx_queues_schedule_update_t;
 
 
 #pragma GCC visibility push(hidden)
@@ -76,6 +125,16 @@ ngx_queues_store_declare(ngx_queues_store_schedule_send,
 /* The reply is an ngx_queues_store_schedules_t. */
 ngx_queues_store_declare(ngx_queues_store_schedule_get,
     ngx_queues_store_schedule_names_t);
+
+/* It has no arguments.  The reply is an ngx_queues_schedule_claims_t. */
+ngx_queues_store_declare(ngx_queues_store_schedule_claim, void);
+
+/* A queue's create and update that also set its schedules. */
+ngx_int_t ngx_queues_store_schedule_create(ngx_str_t *root,
+    ngx_queues_list_t *entries, ngx_queues_store_queue_t *queue,
+    ngx_queues_store_once_t *once, ngx_queues_store_done_pt done, void *data);
+ngx_queues_store_declare(ngx_queues_store_schedule_update,
+    ngx_queues_schedule_update_t);
 
 
 #pragma GCC visibility pop

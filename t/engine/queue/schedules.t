@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # redis/schedules/schedules.lua: which offer of a run is accepted, overlap=skip, the
-# limits of a send, and the state of removed schedules.
+# limits of a send, the state of removed schedules, wrong clocks, and claims.
 
 use strict;
 use warnings;
@@ -47,7 +47,7 @@ sub offer {
                 group => $is_fifo ? 'g' : '', %given);
     my $reply = f('schedule_send', "q$queue",
                   @args{qw/name timing after run next_run catch_up skip length group/},
-                  'x', '');
+                  'x', '', $args{previous_run} // 0, $args{digest} // '');
 
     return ref $reply eq 'ARRAY' ? ('not due', 'sent', 'skipped', 'too late')[ $reply->[0] ]
                                  : (split ' ', $reply)[1];
@@ -227,6 +227,87 @@ subtest 'removed schedules' => sub {
     is(scalar keys %states, 200, 'their number is limited');
     is(join(' ', grep { $states{"c:$_"} } qw/old51 old52/), 'old52', 'the oldest go first');
     is(check($queue), $start, 'a declared one stays');
+};
+
+subtest 'a wrong clock' => sub {
+    my $DAY = 86_400;
+    my $queue = scheduled_queue();
+    my $after = sub {
+        return join ', ', map { advance($_); offer($queue, previous_run => now_s() - 1) } @_;
+    };
+
+    is($after->(1, -$DAY, $DAY, 1), 'sent, not due, not due, sent', 'behind: no run repeats');
+    is($after->($DAY, 1, -$DAY, 0, 1), 'sent, sent, sent, not due, sent', 'ahead: runs continue');
+    is($after->($DAY, $DAY, 1 - 2 * $DAY), 'sent, sent, sent', 'after further jumps');
+    is($after->(3600, -3599), 'sent, sent', 'and after a jump within the gap');
+    advance(10);
+    is(check($queue, timing => 2), now_s(), 'a new timing starts in the present');
+    is($after->($DAY - 15, 1, 1, 1, 1), 'sent, not due, not due, not due, sent',
+       'the early runs are not sent again');
+
+    my ($start, %sent) = now_s();
+
+    for my $step (1 .. 300) {
+        advance($start + 400 * ($step**2 % 41) + $step % 3 - now_s());
+        $sent{ now_s() }++ if $after->(0) eq 'sent';
+    }
+
+    is_deeply([ grep { $_ > 1 } values %sent ], [], 'an erratic clock repeats no run');
+    cmp_ok(length $r->call('HGET', key('q', $queue), 'c:tick'), '<', 250, 'the state is bounded');
+    advance(3 * $DAY);
+};
+
+sub set_entry {
+    my ($queue, $timing, $body) = @_;
+
+    return f('schedule_update', 1, 'tick', $timing, 1, 0, 0, 1, '', '', '', $body, '', "q$queue");
+}
+
+# Returns the arguments for an offer of the first due entry.
+
+sub claim {
+    my ($claim) = @{ named('schedule_claim')->{claims} } or return;
+
+    return (digest => $claim->{digest}, after => $claim->{through});
+}
+
+subtest 'entries of the setting "schedules"' => sub {
+    my ($queue, $start) = (queue(), now_s());
+
+    set_entry($queue, 1, 'a');
+    advance(5);
+
+    my %claim = claim();
+
+    is_deeply([ claim() ], [], 'one node gets the claim');
+    advance(1);
+    is_deeply({ claim() }, \%claim, 'until it expires');
+
+    set_entry($queue, 1, 'b');
+    is(offer($queue, %claim), 'not due', 'an old body is not sent');
+    %claim = claim();
+    is($claim{after}, $start, 'the same timing keeps the missed run');
+    is(join(', ', map { offer($queue, %claim, next_run => now_s() + 500) } 1, 2),
+       'sent, not due', 'which is sent once');
+    is(offer($queue), 'not due', 'and not by a declared schedule of that name');
+
+    check($queue, name => "other$_") for 1 .. 201;
+    is(named('schedule_get', "q$queue")->{entries}[0]{last_run}, now_s(),
+       'declared schedules do not evict the state');
+
+    advance(-100);
+    ok(scalar claim(), 'a clock that goes back makes it due');
+    advance(200);
+    set_entry($queue, 2, 'b');
+    %claim = claim();
+    is($claim{after}, now_s(), 'a new timing starts now');
+
+    f('schedule_update', 0, "q$queue");
+    is(next_run($queue, %claim), 'not due', 'a removed entry is not sent');
+
+    set_entry($queue, 1, 'a');
+    f('queue_delete', "q$queue");
+    is(named('schedule_claim')->{next}, -1, 'a deleted queue leaves nothing');
 };
 
 sound('the data is consistent');

@@ -19,6 +19,7 @@ use NgxQueues::CheckPubsub;
 use NgxQueues::CheckPush;
 use NgxQueues::CheckReplies;
 use NgxQueues::CheckRetries;
+use NgxQueues::CheckSchedules;
 use NgxQueues::CheckSqs;
 use NgxQueues::Manifest ();
 
@@ -131,6 +132,7 @@ sub _project {
     push @p, @wrong, NgxQueues::CheckSqs::project($r, $root, $keys, \%known);
     push @p, NgxQueues::CheckLifetime::project($r, $root, $keys, \%known);
     push @p, NgxQueues::CheckFinished::project($r, $root, $keys, \%known);
+    push @p, NgxQueues::CheckSchedules::project($r, $root, [ values %n ], \%known);
     push @p, NgxQueues::CheckGates::project($r, $root, $keys, \%known);
     push @p, NgxQueues::CheckReplies::project($r, $root, $keys, \%known);
     push @p, NgxQueues::CheckBacklog::project($r, $root, [ values %n ], \%known);
