@@ -192,6 +192,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_settings_fields[] = {
     { ngx_string("redrivePolicy"), ngx_queues_api_read_policy,
       .flags = NGX_QUEUES_API_ALWAYS },
     NGX_QUEUES_OPTION_SETTINGS(ngx_queues_api_setting_field)
+    { ngx_string("schedules"), ngx_queues_api_read_schedules,
+      .flags = NGX_QUEUES_API_ALWAYS },
     { ngx_string("state"), ngx_queues_api_read_queue_state, .data = "first" },
     ngx_queues_api_null_field
 };
@@ -312,6 +314,10 @@ ngx_queues_api_settings_error(ngx_queues_api_t *api,
         { NGX_QUEUES_STORE_FIFO_FAIR, "fairGroups",
           "is allowed only for standard queues" },
         { NGX_QUEUES_STORE_FIFO_GROUP_LIMIT, "maxInFlightPerGroup",
+          "is allowed only for standard queues" },
+        { NGX_QUEUES_STORE_NO_PRIORITIES, "priorities",
+          "is allowed only for standard queues" },
+        { NGX_QUEUES_STORE_NO_RECORDS, "finishedRetentionSeconds",
           "is allowed only for standard queues" },
         { NGX_QUEUES_STORE_NOT_FAIR, "fairGroups",
           NGX_QUEUES_API_LIMIT_NEEDS_FAIR },

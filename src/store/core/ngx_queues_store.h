@@ -30,6 +30,7 @@ typedef enum {
     NGX_QUEUES_STORE_LIMIT,              /* detail names the limit */
     NGX_QUEUES_STORE_QUEUE_FULL,         /* detail explains these two */
     NGX_QUEUES_STORE_PROJECT_LIMIT,
+    NGX_QUEUES_STORE_BAD_SCHEDULE,       /* detail quotes the field first */
 
     NGX_QUEUES_STORE_IS_FIFO,            /* send, without groups */
     NGX_QUEUES_STORE_NOT_FIFO,           /* send with groups, update */
@@ -40,6 +41,8 @@ typedef enum {
     /* create, update: a FIFO queue cannot have these settings */
     NGX_QUEUES_STORE_FIFO_FAIR,
     NGX_QUEUES_STORE_FIFO_GROUP_LIMIT,
+    NGX_QUEUES_STORE_NO_PRIORITIES,      /* also send: the setting is off */
+    NGX_QUEUES_STORE_NO_RECORDS,         /* also peek: likewise */
     NGX_QUEUES_STORE_PACK,               /* send: never leaves src/store */
 
     /* create, update: there is none, is of the other kind, the queue itself */
