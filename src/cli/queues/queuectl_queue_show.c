@@ -103,34 +103,6 @@ queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 
 
 static void
-queuectl_show_schedule(queuectl_table_t *t, const cJSON *schedule)
-{
-    queuectl_buf_t  text = { 0 };
-
-    queuectl_buf_print(&text, "%s: ", queuectl_shown(schedule, "name"));
-
-    if (cJSON_HasObjectItem(schedule, "everySeconds")) {
-        queuectl_buf_text(&text, "every ");
-        queuectl_buf_seconds(&text,
-                             queuectl_shown_number(schedule, "everySeconds"));
-        queuectl_buf_text(&text, ", ");
-
-    } else if (cJSON_HasObjectItem(schedule, "cron")) {
-        queuectl_buf_print(&text, "\"%s\" in %s, ",
-                           queuectl_shown(schedule, "cron"),
-                           queuectl_shown(schedule, "timeZone"));
-    }
-
-    queuectl_buf_print(&text, "next run %s, last run %s",
-                       queuectl_shown(schedule, "nextRunAt"),
-                       queuectl_shown(schedule, "lastRunAt"));
-
-    queuectl_table_row(t, "Schedule", text.data);
-    queuectl_buf_free(&text);
-}
-
-
-static void
 queuectl_show_settings(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 {
     const cJSON  *schedule, *target;
@@ -160,7 +132,7 @@ queuectl_show_settings(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
     }
 
     cJSON_ArrayForEach(schedule, cJSON_GetObjectItem(queue, "schedules")) {
-        queuectl_show_schedule(t, schedule);
+        queuectl_table_schedule(t, schedule);
     }
 
     queuectl_table_declared(t, queue);

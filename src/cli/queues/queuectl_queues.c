@@ -42,7 +42,9 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
     { "rate", 0, QUEUECTL_TEXT, "N/TIME",                                     \
       "Limit received messages, such as 100/m, or off (default: off)" },      \
     { "burst", 0, QUEUECTL_NUMBER, "N",                                       \
-      "With --rate: largest burst, 1-10000 (default: 1)" }
+      "With --rate: largest burst, 1-10000 (default: 1)" },                   \
+    { "schedules-file", 0, QUEUECTL_TEXT, "FILE",                             \
+      "JSON array that replaces all schedules (- for stdin)" }
 
 static const queuectl_flag_t  queuectl_queues_create_flags[] = {
     { "fifo", 0, QUEUECTL_SWITCH, NULL,
@@ -121,6 +123,10 @@ const queuectl_command_t  queuectl_queues_commands[] = {
       "Change a queue's settings",
       "Unspecified settings keep their current values.\n\n"
       QUEUECTL_RETENTION_HELP
+      "An entry of --schedules-file has name, and cron or everySeconds. It\n"
+      "can have timeZone, body, attributes, groupId, overlap and\n"
+      "catchUpSeconds. [] removes all schedules but those in nginx.conf.\n\n"
+      "  queuectl queues update reports --schedules-file schedules.json\n"
       "  queuectl queues update orders --retention 7d --receive-wait 20s\n",
       queuectl_queues_update_flags, queuectl_queues_update },
 
@@ -167,6 +173,7 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body, int is_update)
 
     rc = queuectl_fields(q, settings, NULL, NULL, body, NULL);
     rc = rc ? rc : queuectl_subscription_policies(q, body);
+    rc = rc ? rc : queuectl_schedules_read(q, body);
 
     return rc ? rc : queuectl_queues_policy(q, body, is_update);
 }

@@ -133,6 +133,10 @@ void queuectl_table_declared(queuectl_table_t *t, const cJSON *queue);
 /* reports if the first argument's queue is paused, or at a limit */
 void queuectl_stopped_note(queuectl_t *q, int check_limit);
 
+/* queuectl_schedules.c: adds --schedules-file to a request, if it is given */
+queuectl_exit_e queuectl_schedules_read(queuectl_t *q, queuectl_buf_t *body);
+void queuectl_table_schedule(queuectl_table_t *t, const cJSON *schedule);
+
 /* queuectl_line.c: a line of JSON, as "receive --json" prints it */
 
 queuectl_exit_e queuectl_send_line(queuectl_span_t line, long long number,
