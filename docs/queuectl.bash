@@ -35,7 +35,7 @@ _queuectl_value() {
             --state/*)      echo visible inFlight delayed running retrying ;;
             --format/*)     echo batch raw ;;
             --color/*)      echo auto always never ;;
-            --if-exists/*)  echo replace keep ;;
+            --if-exists/*)  echo replace keep keepUnfinished ;;
             --on-expiry/*)  echo dead-letter delete ;;
             *)              echo any ;;
         esac

@@ -244,6 +244,8 @@ queuectl_error_is_usage(queuectl_t *q, queuectl_answer_t *a, const char *text)
         { "id", "transactionId" },
         { "ordering-key", "orderingKey" },
         { "partition", "partition" },
+        { "priority", "priority" },
+        { "progress", "progress" },
         { "trace", "traceId" },
         { "visibility-timeout", "visibilityTimeoutSeconds" },
     };

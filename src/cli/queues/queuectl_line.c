@@ -13,6 +13,7 @@
 
 
 #define QUEUECTL_LINE_DROPPED_BYTES  400
+#define QUEUECTL_LINE_FIELDS         9
 
 
 static void queuectl_line_add(queuectl_buf_t *object, const char *field,
@@ -29,28 +30,11 @@ static queuectl_buf_t  queuectl_line_dropped;
 static int  queuectl_line_has_unused_key;
 
 
-#define QUEUECTL_LINE_FIELDS                                                  \
-    "body", "attributes", "delaySeconds", "deliverAt", "groupId",             \
-    "deduplicationId"
-
-static const char *const  queuectl_line_applied[] = {
-    QUEUECTL_LINE_FIELDS, NULL
-};
-
-/*
- * Other systems' exports have a "key" that repeats, and their messages must not
- * replace each other.  So it applies only together with an action.
- */
-
-static const char *const  queuectl_line_keyed[] = {
-    QUEUECTL_LINE_FIELDS, "key", "ifExists", NULL
-};
-
 /* what receive, peek and get add to a message */
 
 static const char *const  queuectl_line_history[] = {
     "messageId", "sentAt", "firstReceivedAt", "receiveCount", "receiptHandle",
-    "seq", "state", "nextAttemptAt", "lastFailure", NULL
+    "seq", "state", "nextAttemptAt", "lastFailure", "progress", NULL
 };
 
 
@@ -73,14 +57,77 @@ queuectl_line_is_message(queuectl_span_t line)
 }
 
 
-queuectl_exit_e
-queuectl_send_line(queuectl_span_t line, long long number,
-    const char *if_exists, queuectl_buf_t *object)
+/* The queue is read once, and only if a line has a priority. */
+
+static int
+queuectl_line_has_priority(queuectl_t *q, queuectl_span_t line)
 {
-    int                 from_fifo, has_action;
-    queuectl_buf_t      field = { 0 };
-    queuectl_span_t     name = { 0 }, value;
-    const char *const  *applied;
+    queuectl_span_t    attributes = queuectl_json_get(line, "attributes");
+    queuectl_answer_t  a;
+
+    static int  is_allowed = -1;
+
+    if (queuectl_json_is_null(queuectl_json_get(line, "priority"))
+        && queuectl_json_get(attributes, QUEUECTL_PRIORITY).len == 0)
+    {
+        return 0;
+    }
+
+    if (is_allowed == -1) {
+        is_allowed = queuectl_queue_try_get(q, q->arguments[0], &a)
+                     && queuectl_json_member_true(a.json, "priorities");
+        queuectl_http_free(&a);
+
+        if (!is_allowed) {
+            queuectl_error("warning: no priority is sent, because queue %s "
+                           "lacks --priorities on, or could not be read",
+                           q->arguments[0]);
+        }
+    }
+
+    return is_allowed;
+}
+
+
+/*
+ * Other systems' exports have a "key" that repeats, and their messages must not
+ * replace each other.  So it applies only together with an action.  Likewise,
+ * their "priority" must not fail a send to a queue without priorities.
+ */
+
+static void
+queuectl_line_fields(const char **fields, int has_key, int has_priority)
+{
+    static const char *const  always[] = {
+        "body", "attributes", "delaySeconds", "deliverAt", "groupId",
+        "deduplicationId"
+    };
+
+    memcpy(fields, always, sizeof(always));
+    fields += sizeof(always) / sizeof(always[0]);
+
+    if (has_key) {
+        *fields++ = "key";
+        *fields++ = "ifExists";
+    }
+
+    if (has_priority) {
+        *fields++ = "priority";
+    }
+
+    *fields = NULL;
+}
+
+
+queuectl_exit_e
+queuectl_send_line(queuectl_t *q, queuectl_span_t line, long long number,
+    queuectl_buf_t *object)
+{
+    int               from_fifo, has_action, has_priority;
+    const char       *if_exists = queuectl_text(q, "if-exists");
+    const char       *applied[QUEUECTL_LINE_FIELDS + 1];
+    queuectl_buf_t    field = { 0 };
+    queuectl_span_t   name = { 0 }, value;
 
     if (!queuectl_line_is_message(line)) {
         return QUEUECTL_FAILED;
@@ -95,8 +142,8 @@ queuectl_send_line(queuectl_span_t line, long long number,
     }
 
     has_action = !queuectl_json_is_null(queuectl_json_get(line, "ifExists"));
-    applied = (has_action || if_exists) ? queuectl_line_keyed
-                                        : queuectl_line_applied;
+    has_priority = queuectl_line_has_priority(q, line);
+    queuectl_line_fields(applied, has_action || if_exists, has_priority);
 
     if (queuectl_unused_fields(line, number, applied, queuectl_line_history)) {
         return QUEUECTL_FAILED;
@@ -127,6 +174,14 @@ queuectl_send_line(queuectl_span_t line, long long number,
         } else {
             queuectl_line_add(object, field.data, name, value);
         }
+    }
+
+    if (has_priority
+        && queuectl_json_is_null(queuectl_json_get(line, "priority")))
+    {
+        value = queuectl_json_get(line, "attributes");
+        queuectl_line_add(object, "priority", queuectl_span("\"priority\""),
+                          queuectl_json_get(value, QUEUECTL_PRIORITY));
     }
 
     if (!queuectl_json_is_null(queuectl_json_get(line, "key")) && !has_action) {
@@ -162,11 +217,12 @@ queuectl_import_line(queuectl_span_t line, queuectl_buf_t *object)
         queuectl_buf_clear(&field);
         queuectl_json_text(name, &field);
 
-        /* an older node would reject these two */
+        /* an older node would reject these */
 
         if (!queuectl_json_is_null(value)
             && strcmp(field.data, "nextAttemptAt") != 0
-            && strcmp(field.data, "lastFailure") != 0)
+            && strcmp(field.data, "lastFailure") != 0
+            && strcmp(field.data, "progress") != 0)
         {
             queuectl_line_add(object, field.data, name, value);
         }
@@ -212,7 +268,7 @@ queuectl_export_line(queuectl_t *q, queuectl_span_t message)
 /* 3600.0, 3.6e3 or "3600"; the string "3.600" could mean 3.6 or 3600 */
 
 static int
-queuectl_line_seconds(queuectl_span_t value, long long *seconds)
+queuectl_line_integer(queuectl_span_t value, long long *integer)
 {
     int              valid;
     char            *end;
@@ -229,11 +285,11 @@ queuectl_line_seconds(queuectl_span_t value, long long *seconds)
 
     number = strtod(text.data, &end);
     valid = valid && *end == '\0' && number >= 0 && number <= INT_MAX;
-    *seconds = valid ? (long long) number : 0;
+    *integer = valid ? (long long) number : 0;
 
     queuectl_buf_free(&text);
 
-    return valid && (double) *seconds == number;
+    return valid && (double) *integer == number;
 }
 
 
@@ -243,7 +299,7 @@ static void
 queuectl_line_add(queuectl_buf_t *object, const char *field,
     queuectl_span_t name, queuectl_span_t value)
 {
-    long long       seconds;
+    long long       integer;
     queuectl_buf_t  text = { 0 }, utc = { 0 };
 
     if (strcmp(field, "deliverAt") == 0 && queuectl_json_text(value, &text)
@@ -252,10 +308,11 @@ queuectl_line_add(queuectl_buf_t *object, const char *field,
     {
         queuectl_buf_member_text(object, field, utc.data);
 
-    } else if (strcmp(field, "delaySeconds") == 0
-               && queuectl_line_seconds(value, &seconds))
+    } else if ((strcmp(field, "delaySeconds") == 0
+                || strcmp(field, "priority") == 0)
+               && queuectl_line_integer(value, &integer))
     {
-        queuectl_buf_member_number(object, field, seconds);
+        queuectl_buf_member_number(object, field, integer);
 
     } else {
         queuectl_json_add(object, name, value);
@@ -287,7 +344,9 @@ queuectl_line_attributes(queuectl_span_t attributes,
         queuectl_json_text(name, &text);
 
         if (text.len && strncasecmp(text.data, "ezgh.", 5) == 0) {
-            if (strstr(text.data, "ezgh.deadLetter") != text.data) {
+            if (strstr(text.data, "ezgh.deadLetter") != text.data
+                && strcmp(text.data, QUEUECTL_PRIORITY) != 0)
+            {
                 queuectl_line_drop(name);
             }
 

@@ -66,7 +66,7 @@ queuectl_show_numbers(queuectl_table_t *t, const cJSON *queue)
 static void
 queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 {
-    long long     group_limit;
+    long long     group_limit, kept;
     const cJSON  *item;
 
     item = cJSON_GetObjectItemCaseSensitive(queue, "contentBasedDeduplication");
@@ -84,6 +84,17 @@ queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 
     } else if (cJSON_IsTrue(cJSON_GetObjectItem(queue, "fairGroups"))) {
         queuectl_table_row(t, "Fair groups", "on, no limit per group");
+    }
+
+    kept = queuectl_shown_number(queue, "finishedRetentionSeconds");
+
+    if (kept > 0) {
+        queuectl_table_add(t, "Finished retention");
+        queuectl_table_seconds(t, kept);
+    }
+
+    if (cJSON_IsTrue(cJSON_GetObjectItem(queue, "priorities"))) {
+        queuectl_table_row(t, "Priorities", "on");
     }
 
     item = cJSON_GetObjectItemCaseSensitive(queue, "redrivePolicy");

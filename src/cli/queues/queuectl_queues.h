@@ -38,6 +38,9 @@
     row("deduplicationWindowSeconds", "Deduplication window",                 \
         "deduplication-window", 0, QUEUECTL_SECONDS, "TIME",                  \
         "Standard only: drop repeated ids, 0-1d (default: 0)")                \
+    row("finishedRetentionSeconds", NULL,                                     \
+        "finished-retention", 0, QUEUECTL_SECONDS, "TIME",                    \
+        "Standard only: keep finished jobs, 0-30d (default: 0)")              \
     row("contentBasedDeduplication", NULL,                                    \
         "content-based-deduplication", 0, QUEUECTL_TEXT, "on|off",            \
         "Drop identical bodies; needs FIFO or a window")                      \
@@ -46,7 +49,10 @@
         "Standard only: message groups take turns (default: off)")            \
     row("maxInFlightPerGroup", NULL,                                          \
         "max-in-flight-per-group", 0, QUEUECTL_NUMBER, "N",                   \
-        "Implies --fair-groups on, 0-10000 (default: 0, no limit)")
+        "Implies --fair-groups on, 0-10000 (default: 0, no limit)")           \
+    row("priorities", NULL,                                                   \
+        "priorities", 0, QUEUECTL_TEXT, "on|off",                             \
+        "Standard only: allow send --priority (default: off)")
 
 
 #define QUEUECTL_FLAG_FULL                                                    \
@@ -139,8 +145,8 @@ void queuectl_table_schedule(queuectl_table_t *t, const cJSON *schedule);
 
 /* queuectl_line.c: a line of JSON, as "receive --json" prints it */
 
-queuectl_exit_e queuectl_send_line(queuectl_span_t line, long long number,
-    const char *if_exists, queuectl_buf_t *object);
+queuectl_exit_e queuectl_send_line(queuectl_t *q, queuectl_span_t line,
+    long long number, queuectl_buf_t *object);
 queuectl_exit_e queuectl_import_line(queuectl_span_t line,
     queuectl_buf_t *object);
 

@@ -45,7 +45,9 @@ static const queuectl_flag_t  queuectl_send_flags[] = {
     { "job-key", 0, QUEUECTL_TEXT, "KEY",
       "Allow only one unreceived message with this key" },
     { "if-exists", 0, QUEUECTL_TEXT, "ACTION",
-      "If the job key is taken: replace or keep (default: replace)" },
+      "If the job key is taken: replace (default), keep or keepUnfinished" },
+    { "priority", 0, QUEUECTL_NUMBER, "N",
+      "0-9, the highest first; needs a queue with priorities (default: 0)" },
     QUEUECTL_LOAD_FLAGS,
     { NULL, 0, 0, NULL, NULL }
 };
@@ -70,7 +72,11 @@ const queuectl_command_t  queuectl_send_commands[] = {
       "and warns once about any other unknown field. A null field counts as\n"
       "omitted. deliverAt needs Z or an offset, as in 2027-01-05\n"
       "09:00:00+02. The field key is a job key only with --if-exists, or if\n"
-      "the line also has ifExists.\n\n"
+      "the line also has ifExists. The field priority and an exported\n"
+      "priority apply only if the queue has priorities, and the key may\n"
+      "read its settings.\n\n"
+      "With replace and keep, a receive frees the job key. With\n"
+      "keepUnfinished, it is taken until the job has left the queue.\n\n"
       "  queuectl send orders '{\"orderId\": 1}' --attribute source=shop\n"
       "  queuectl send orders --file order.json\n"
       "  queuectl send orders --file orders.txt --lines\n"
@@ -81,9 +87,9 @@ const queuectl_command_t  queuectl_send_commands[] = {
 
     { "messages", "import", "QUEUE", 1, 1, QUEUECTL_API,
       "Restore messages from the output of messages export",
-      "Keeps binary bodies, headers, groups and due times. Messages get\n"
-      "new ids and are not marked as verified. It needs the permission\n"
-      "queues.import.\n\n"
+      "Keeps binary bodies, headers, groups, priorities and due times.\n"
+      "Messages get new ids and are not marked as verified. It needs the\n"
+      "permission queues.import.\n\n"
       "Lines are read as in send --jsonl, but an unknown field is rejected.\n"
       "If FIFO messages were delayed or in flight during the export, restore\n"
       "their order first with jq -sc 'sort_by(.seq | tonumber)[]'.\n\n"
@@ -99,10 +105,11 @@ queuectl_send_key_flags(queuectl_t *q)
 {
     const char  *action = queuectl_text(q, "if-exists");
 
-    if (action && strcmp(action, "replace") != 0 && strcmp(action, "keep") != 0)
+    if (action && strcmp(action, "replace") != 0 && strcmp(action, "keep") != 0
+        && strcmp(action, "keepUnfinished") != 0)
     {
-        return queuectl_usage(q, "--if-exists %s: expected replace or keep",
-                              action);
+        return queuectl_usage(q, "--if-exists %s: expected replace, keep or "
+                                 "keepUnfinished", action);
     }
 
     if (!queuectl_given(q, "job-key")) {
@@ -129,7 +136,7 @@ queuectl_send(queuectl_t *q)
         .request = { .method = "POST", .kind = "queues", .path = "/messages" },
         .single = "deduplication-id",
         .jsonl = { "attribute", "delay", "deliver-at", "group", "lines",
-                   "deduplication-id" },
+                   "deduplication-id", "priority" },
         .before = "{\"messages\":[",
         .bare = 1,
         .batch = 10,
@@ -197,12 +204,12 @@ queuectl_send_object(queuectl_t *q, queuectl_span_t body, long long line,
         { "deduplication-id", "deduplicationId", QUEUECTL_FIELD_TEXT },
         { "job-key", "key", QUEUECTL_FIELD_TEXT },
         { "if-exists", "ifExists", QUEUECTL_FIELD_TEXT },
+        { "priority", "priority", QUEUECTL_FIELD_NUMBER },
         { NULL, NULL, 0 }
     };
 
     if (line && queuectl_given(q, "jsonl")) {
-        return queuectl_send_line(body, line, queuectl_text(q, "if-exists"),
-                                  object);
+        return queuectl_send_line(q, body, line, object);
     }
 
     if (body.len == 0) {

@@ -39,6 +39,7 @@ static int
 queuectl_has_own_label(const char *attribute)
 {
     return strncmp(attribute, "ezgh.deadLetter", strlen("ezgh.deadLetter")) == 0
+           || strcmp(attribute, QUEUECTL_PRIORITY) == 0
            || queuectl_is_request_attribute(attribute);
 }
 
@@ -77,6 +78,11 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
         { NULL, NULL }
     };
 
+    static const queuectl_message_label_t  priority[] = {
+        { QUEUECTL_PRIORITY, "Priority" },
+        { NULL, NULL }
+    };
+
     if (q->json) {
         queuectl_out_json(message);
         return QUEUECTL_OK;
@@ -100,6 +106,8 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 
     queuectl_message_state(q, message);
     queuectl_message_fields(q, message, labels);
+    queuectl_message_fields(q, queuectl_json_get(message, "attributes"),
+                            priority);
     queuectl_message_history(q, message);
     queuectl_message_attributes(q, message, queuectl_has_own_label);
     queuectl_request_print(q, message);

@@ -12,6 +12,8 @@
 #define QUEUECTL_TIME_SIZE       sizeof("2026-08-01T12:00:00Z")
 #define QUEUECTL_REASON_ID_SIZE  sizeof("0123456789ab")
 
+#define QUEUECTL_PRIORITY        "ezgh.priority"
+
 
 typedef struct {
     const char        *text;            /* NULL matches any message */
