@@ -125,6 +125,7 @@ _queuectl() {
     case $command/$before in
         'logs '*/--group|'logs '*/-g)   value=groups ;;
         'logs '*/--partition)           value=partitions ;;
+        peek/--state|peek/-s)           value+=' finished' ;;
         'messages run-now'/--state|'messages run-now'/-s)
             value='retrying delayed' ;;
     esac

@@ -59,8 +59,10 @@ static const queuectl_flag_t  queuectl_messages_filter_flags[] = {
 static const queuectl_flag_t  queuectl_messages_get_flags[] = {
     { "job-key", 0, QUEUECTL_TEXT, "KEY",
       "Show the unreceived message with this key" },
+    { "wait", 'w', QUEUECTL_SECONDS, "TIME",
+      "Wait up to this long until the job has finished" },
     { "raw", 'r', QUEUECTL_SWITCH, NULL,
-      "Print only the body, followed by a newline" },
+      "Print only the body, or a finished job's reply, and a newline" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -130,9 +132,13 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       queuectl_messages_filter_flags, queuectl_export },
 
     { "messages", "get", "QUEUE [ID]", 1, 2, QUEUECTL_API,
-      "Show a message, its state and why it failed",
+      "Show a message, its state, and its failure or result",
       "A stored request is shown with its header lines. Credentials in them\n"
-      "are hidden, except with --json.\n",
+      "are hidden, except with --json.\n\n"
+      "In a queue with --finished-retention, a finished job has the state\n"
+      "acknowledged, deadLettered or deleted. --wait needs such a queue. It\n"
+      "exits with 0 for all three states, and with 1 if the time runs out.\n"
+      "--raw exits with 1 if a finished job has no reply.\n",
       queuectl_messages_get_flags, queuectl_messages_get },
 
     { "messages", "redrive", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
@@ -206,7 +212,9 @@ queuectl_messages_get(queuectl_t *q)
     rc = queuectl_receive_form(q);
 
     if (rc == QUEUECTL_OK && queuectl_given(q, "job-key")) {
-        return queuectl_by_key_get(q);
+        return queuectl_given(q, "wait")
+               ? queuectl_usage(q, "--wait needs a message id, not --job-key")
+               : queuectl_by_key_get(q);
     }
 
     if (rc == QUEUECTL_OK && q->narguments == 1) {
@@ -214,7 +222,13 @@ queuectl_messages_get(queuectl_t *q)
     }
 
     rc = rc ? rc : queuectl_messages_check_ids(q);
-    rc = rc ? rc : queuectl_messages_call(q, "GET", q->arguments[1], &a);
+
+    if (rc == QUEUECTL_OK) {
+        rc = queuectl_given(q, "wait")
+             ? queuectl_message_await(q, q->arguments[1], &a)
+             : queuectl_messages_call(q, "GET", q->arguments[1], &a);
+    }
+
     rc = rc ? rc : queuectl_message_show(q, a.json);
 
     if (queuectl_json_member_is(a.json, "error", "message_not_found")) {

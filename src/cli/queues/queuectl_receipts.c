@@ -41,6 +41,8 @@ static const queuectl_flag_t  queuectl_receipts_visibility_flags[] = {
     QUEUECTL_REASON_FLAG,
     { "not-attempted", 0, QUEUECTL_SWITCH, NULL,
       "End the delivery without using an attempt" },
+    { "progress", 0, QUEUECTL_NUMBER, "PERCENT",
+      "Report the running job's progress, 0-100" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -140,6 +142,11 @@ queuectl_receipts_entries(queuectl_t *q, const char *path, long long seconds)
 
     if (seconds >= 0) {
         queuectl_buf_member_number(&entry, "visibilityTimeoutSeconds", seconds);
+    }
+
+    if (queuectl_given(q, "progress")) {
+        queuectl_buf_member_number(&entry, "progress",
+                                   queuectl_number(q, "progress", 0));
     }
 
     if (queuectl_given(q, "not-attempted")) {

@@ -70,7 +70,7 @@ static const queuectl_flag_t  queuectl_receive_peek_flags[] = {
     { "max", 'n', QUEUECTL_NUMBER, "N",
       "Maximum number of messages (default: 10)" },
     { "state", 's', QUEUECTL_TEXT, "STATE",
-      "visible (default), delayed, inFlight, running or retrying" },
+      "visible (default), delayed, inFlight, running, retrying or finished" },
     QUEUECTL_FLAG_FULL,
     { "raw", 'r', QUEUECTL_SWITCH, NULL,
       "Print only bodies, each followed by a newline" },
@@ -105,7 +105,8 @@ const queuectl_command_t  queuectl_receive_commands[] = {
       "Show messages without receiving them",
       "A message in flight is either running, or retrying: it waits for its\n"
       "next attempt. Every --state also accepts waiting for retrying. A\n"
-      "request that queues_enqueue stored is shown as one row.\n\n"
+      "request that queues_enqueue stored is shown as one row. Finished\n"
+      "jobs are listed newest first, if the queue has --finished-retention.\n\n"
       "  queuectl peek inbox --full\n"
       "  queuectl peek orders --state retrying\n"
       "  queuectl peek orders --state inFlight --max 100\n",

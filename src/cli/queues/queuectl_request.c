@@ -147,7 +147,11 @@ queuectl_row_print(const char *id, const char *sent, const char *content,
 static void
 queuectl_message_result(queuectl_span_t message, queuectl_buf_t *result)
 {
-    long long  receives = 0;
+    long long  progress, receives = 0;
+
+    if (queuectl_json_member_number(message, "progress", &progress)) {
+        queuectl_buf_print(result, "%lld%% done, ", progress);
+    }
 
     if (queuectl_json_text(queuectl_message_reason(message), result)) {
         return;

@@ -44,6 +44,13 @@ static queuectl_exit_e queuectl_scan_print_id(queuectl_t *q,
     queuectl_span_t message);
 
 
+/* only for peek: a record has no body to search, export or move */
+
+static const queuectl_scan_state_t  queuectl_scan_finished = {
+    "finished", "finished", QUEUECTL_SCAN_ANY
+};
+
+
 queuectl_exit_e
 queuectl_peek(queuectl_t *q)
 {
@@ -52,7 +59,9 @@ queuectl_peek(queuectl_t *q)
     queuectl_scan_t               scan = { .print = queuectl_message_list };
     const queuectl_scan_state_t  *state;
 
-    state = queuectl_scan_find_state(name ? name : "visible");
+    state = name && strcmp(name, "finished") == 0
+            ? &queuectl_scan_finished
+            : queuectl_scan_find_state(name ? name : "visible");
 
     if (state == NULL) {
         return QUEUECTL_USAGE;

@@ -27,6 +27,13 @@ queuectl_receive_form(queuectl_t *q)
                                  "--ids");
     }
 
+    if (queuectl_given(q, "raw") && queuectl_given(q, "state")
+        && strcmp(queuectl_text(q, "state"), "finished") == 0)
+    {
+        return queuectl_usage(q, "finished jobs have no body for --raw; for a "
+                                 "reply, use queuectl messages get");
+    }
+
     if (queuectl_number(q, "max", 1) == 0) {
         return queuectl_usage(q, "--max must be at least 1");
     }
@@ -69,6 +76,7 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 
     static const queuectl_message_label_t  labels[] = {
         { "sentAt", "Sent" },
+        { "finishedAt", "Finished" },
         { "deliverAt", "Due" },
         { "nextAttemptAt", "Next retry" },
         { "lastFailure", "Last error" },
@@ -89,6 +97,10 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
     }
 
     if (queuectl_given(q, "raw")) {
+        if (queuectl_message_is_finished(message)) {
+            return queuectl_reply_print_raw(message);
+        }
+
         if (!queuectl_json_is_string(body)) {
             queuectl_error("the response has a message without a body");
             return QUEUECTL_FAILED;
@@ -119,6 +131,9 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
                                queuectl_span("the stored body and attributes "
                                              "are missing or damaged"));
 
+    } else if (queuectl_message_is_finished(message)) {
+        queuectl_reply_print(q, message);
+
     } else {
         queuectl_json_text(body, &text);
         queuectl_message_lines(q, "Body", queuectl_buf_span(&text));
@@ -138,6 +153,7 @@ queuectl_message_list(queuectl_t *q, queuectl_span_t message)
 
     q->in_rows = !q->json && !queuectl_given(q, "raw")
                  && !queuectl_given(q, "full")
+                 && !queuectl_message_is_finished(message)
                  && queuectl_message_is_request(message);
 
     if (q->in_rows) {
@@ -194,6 +210,12 @@ queuectl_peek_nothing(queuectl_t *q, const char *state)
                          "--state %s", state, others.data, q->arguments[0],
                       first);
 
+    } else if (queuectl_shown_number(queue, "finishedRetentionSeconds") > 0
+               && strcmp(state, "finished") != 0)
+    {
+        queuectl_note(q, "no messages; for finished jobs: queuectl peek %s "
+                         "--state finished", q->arguments[0]);
+
     } else if (queue) {
         queuectl_note(q, "no messages");
 
@@ -224,6 +246,7 @@ queuectl_message_warn_lost(queuectl_t *q, queuectl_span_t message)
 static void
 queuectl_message_state(queuectl_t *q, queuectl_span_t message)
 {
+    long long       progress;
     queuectl_buf_t  state = { 0 };
 
     static const queuectl_message_label_t  id[] = {
@@ -241,6 +264,12 @@ queuectl_message_state(queuectl_t *q, queuectl_span_t message)
         }
 
         queuectl_message_field(q, "State", queuectl_buf_span(&state));
+    }
+
+    if (queuectl_json_member_number(message, "progress", &progress)) {
+        queuectl_buf_clear(&state);
+        queuectl_buf_print(&state, "%lld%%", progress);
+        queuectl_message_field(q, "Progress", queuectl_buf_span(&state));
     }
 
     queuectl_buf_free(&state);

@@ -34,7 +34,7 @@ queuectl_scan_find_state(const char *name)
     }
 
     queuectl_error("--state %s: expected visible, delayed, inFlight, running "
-                   "or retrying", name);
+                   "or retrying; peek also takes finished", name);
 
     return NULL;
 }

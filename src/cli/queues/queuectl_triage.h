@@ -194,6 +194,18 @@ queuectl_exit_e queuectl_by_key_delete(queuectl_t *q);
 queuectl_exit_e queuectl_message_show(queuectl_t *q, queuectl_span_t message);
 
 
+/* queuectl_finished.c: a finished job's record has no body */
+
+int queuectl_message_is_finished(queuectl_span_t message);
+
+/* gets the record; after --wait, prints the unfinished message and fails */
+queuectl_exit_e queuectl_message_await(queuectl_t *q, const char *id,
+    queuectl_answer_t *a);
+
+void queuectl_reply_print(queuectl_t *q, queuectl_span_t record);
+queuectl_exit_e queuectl_reply_print_raw(queuectl_span_t record);
+
+
 /* queuectl_run_now.c */
 
 queuectl_exit_e queuectl_run_now_all(queuectl_t *q);
