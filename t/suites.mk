@@ -65,7 +65,7 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     queues/redrive queues/retries queues/schedule queues/send queues/send_calls \
     queues/starvation queues/visibility queues/waiters \
     redis/cluster_coalescing redis/failover redis/full redis/modes redis/tls \
-    replies/pull replies/push schedule/runs \
+    replies/pull replies/push schedule/runs schedule/setting \
     source/build source/format \
     sqs/interfaces sqs/queues sqs/receipts sqs/signature)
 

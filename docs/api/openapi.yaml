@@ -783,7 +783,7 @@ components:
     pageSize: {name: pageSize, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
     pageToken: {name: pageToken, in: query, description: The previous nextPageToken, schema: {type: string}}
     prefix: {name: prefix, in: query, schema: {type: string, maxLength: 80}}
-    view: {name: view, in: query, description: 'Adds counts and totals (with queues.get), which can be estimates, and subscription (with queues.subscriptions.list)', schema: {type: string, enum: [full]}}
+    view: {name: view, in: query, description: 'schedules returns only the queues that have schedules (with queues.get), without their messages and options. full adds counts and totals (with queues.get), which can be estimates, and subscription (with queues.subscriptions.list)', schema: {type: string, enum: [full, schedules]}}
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
     range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
@@ -971,6 +971,32 @@ components:
           required: [delaysSeconds]
           properties:
             delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: The last delay repeats, items: {type: integer, minimum: 1, maximum: 86400}}
+        schedules:
+          type: [array, 'null']
+          description: >-
+            At most 100. Setting it also needs queues.messages.send. An update replaces the whole list; null removes it.
+            Returned by a get, view=schedules, and requests that set it, after the queues_schedule directives of this node
+          items: {$ref: '#/components/schemas/Schedule'}
+
+    Schedule:
+      type: object
+      description: Has either cron or everySeconds
+      required: [name]
+      properties:
+        name: {type: string, pattern: '^[A-Za-z0-9_-]{1,64}$'}
+        cron: {type: [string, 'null'], description: The expression as written; null with everySeconds}
+        everySeconds: {type: integer, minimum: 1, maximum: 604800}
+        timeZone: {type: string, description: 'With cron, an IANA name. Default: UTC'}
+        body: {type: string, minLength: 1, description: 'Default: {}'}
+        attributes: {type: object, maxProperties: 10, additionalProperties: {type: string}}
+        groupId: {type: string, minLength: 1, maxLength: 128, description: 'Needs a FIFO queue or fairGroups. Default in a FIFO queue: the name'}
+        overlap: {type: string, enum: [allow, skip], description: 'Default: allow'}
+        catchUpSeconds: {type: integer, minimum: 10, maximum: 31536000, description: 'How late a run may still be sent. Default: no limit'}
+        declared: {type: boolean, readOnly: true, description: Whether it is a queues_schedule directive}
+        overridden: {type: boolean, const: true, readOnly: true, description: Present if a declared schedule of the same name runs instead}
+        nextRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: Null if it is overridden or this node lacks the time zone}
+        lastRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: The last run that was sent}
+        overdueSince: {type: string, format: date-time, readOnly: true, description: Present if an unsent run is over 10 seconds late}
 
     NewQueue:
       allOf: [{$ref: '#/components/schemas/QueueSettings'}]
@@ -1020,19 +1046,6 @@ components:
             oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count'}
             approximateBytes: {$ref: '#/components/schemas/Count'}
             approximateDiskBytes: {$ref: '#/components/schemas/Count', description: 'The size of the backlog folders that have files of this queue. Queues that share a folder each report it, and it can lag by 20 seconds.'}
-        schedules:
-          type: array
-          description: The queue's queues_schedule directives on this node
-          items:
-            type: object
-            required: [name, cron, timeZone, nextRunAt, lastRunAt]
-            properties:
-              name: {type: string}
-              cron: {type: [string, 'null'], description: The expression as written; null with every=}
-              everySeconds: {type: integer, description: Present with every=}
-              timeZone: {type: string, description: An IANA name or UTC}
-              nextRunAt: {$ref: '#/components/schemas/Timestamp'}
-              lastRunAt: {type: [string, 'null'], format: date-time, description: The last run that was sent}
         totals:
           type: object
           description: Since the queue was created or purged. Redrives and deletes by id are in none of these totals.

@@ -117,6 +117,9 @@ for my $kind (qw/standard fifo/) {
         "$project/queues?prefix=$kind&pageSize=1", "$project/queues?view=full",
         "$dead/messages?pageToken=$page->{nextPageToken}", "$dead/messages/$id",
         '/v1/organizations/-/projects', '/v1/organizations/-/diagnostics';
+    call(PATCH => $dead, { schedules => [ { name => 'a', cron => '0 0 29 2 *', body => 'b',
+        timeZone => 'Asia/Tokyo', attributes => { a => 'b' }, catchUpSeconds => 10 } ] });
+    call(GET => "$project/queues?view=schedules");
     call(DELETE => "$dead/messages/$id") for 1, 2;
     call(POST => "$dead/redrive", $_) for { messageIds => [$id] }, {};
     call(POST => "$dead/messages/run-now", {});

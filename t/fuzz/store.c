@@ -124,9 +124,9 @@ fuzz_queues(ngx_queues_store_queue_t *queues, ngx_uint_t n,
                     && settings->fair_groups == elt[19].integer
                     && settings->group_limit == elt[20].integer
                     && fuzz_same(&settings->rate, &elt[21].str)
-                    && fuzz_same(&queue->warning, &elt[24].str));
+                    && fuzz_same(&queue->warning, &elt[25].str));
 
-        elt += 25;
+        elt += 26;
     }
 
     fuzz_assert(elt <= fuzz_call.reply->elts + fuzz_call.reply->nelts);
@@ -184,9 +184,9 @@ fuzz_good(u_char operation, ngx_queues_store_result_t *result)
         if (operation == 'n') {
             counts = &counted->counts;
 
-            fuzz_assert(counts->disk_bytes == fuzz_unsigned(&elts[25]));
+            fuzz_assert(counts->disk_bytes == fuzz_unsigned(&elts[26]));
 
-            elts += 26;
+            elts += 27;
 
             fuzz_assert(counted->more == (fuzz_unsigned(&elts[0]) != 0)
                         && counts->visible == elts[1].integer

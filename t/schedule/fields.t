@@ -109,4 +109,4 @@ __DATA__
 === TEST 7: view=schedules has only queues with schedules, and no bodies
 --- request eval
 "GET ${\::queues}?view=schedules"
---- response_body_like: ^\{"queues":\[\{"queueId":"[-\w]{36}","queue":"que_\w{12}","name":"full","schedules":\[\{"name":"a",[^{}]*"declared":false,"nextRunAt":"[^"]+","lastRunAt":null\}\]\}\]
+--- response_body_like: ^\{"queues":\[\{"queueId":"[-\w]{36}","queue":"que_\w{12}","name":"full",[^{}]*"schedules":\[\{"name":"a",[^{}]*"declared":false,"nextRunAt":"[^"]+","lastRunAt":null\}\]\}\]

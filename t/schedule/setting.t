@@ -148,6 +148,16 @@ subtest 'an update cannot make an entry invalid' => sub {
        'unless it replaces the entry');
 };
 
+subtest 'a repeated create' => sub {
+    my @responses = map {
+        $client->post('/v1/organizations/o/projects/p/queues',
+                      { name => 'once', schedules => [$yearly] },
+                      headers => { 'Idempotency-Key' => 'k' });
+    } 1, 2;
+
+    is("$_->{status} $_->{json}{schedules}[0]{name}", '201 year', 'has the list') for @responses;
+};
+
 subtest 'permissions and the list' => sub {
     my ($own) = map { queue(project => 'o/keys', name => $_, schedules => [$yearly]) } qw/own x/;
     my ($admin, $owner) = map { $server->client(key => $keys{$_}) } qw/admin owner/;

@@ -179,7 +179,7 @@ groups:
           severity: warning
         annotations:
           summary: "A scheduled run on {{ $labels.instance }} has the outcome {{ $labels.outcome }}"
-          description: "A queues_schedule run was late or was not sent. Search the nginx error log for 'schedule'."
+          description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'."
 
       # The check eviction passes under a volatile-* policy with project limits.
       - alert: QueuesRedisEvictionEnabled

@@ -138,7 +138,7 @@ tests:
           - exp_labels: { severity: warning, job: queues, instance: a, outcome: missed }
             exp_annotations:
               summary: "A scheduled run on a has the outcome missed"
-              description: "A queues_schedule run was late or was not sent. Search the nginx error log for 'schedule'."
+              description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'."
 
   - name: a node finds damaged data once
     interval: 1m

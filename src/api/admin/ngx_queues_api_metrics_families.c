@@ -66,7 +66,7 @@ const ngx_queues_api_family_t
           ngx_string("queues_queue directives that this node cannot apply.") },
     [NGX_QUEUES_API_SCHEDULE_RUNS] =
         { ngx_string("queues_schedule_runs_total"), ngx_string("counter"),
-          ngx_string("Runs of queues_schedule, by outcome.") },
+          ngx_string("Runs of schedules, by outcome.") },
     [NGX_QUEUES_API_COPIES] =
         { ngx_string("queues_enqueue_copies_total"), ngx_string("counter"),
           ngx_string("Copies that queues_enqueue makes for an archive, by "

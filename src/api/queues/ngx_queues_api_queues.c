@@ -1,27 +1,12 @@
 
 #include "ngx_queues_api_queues.h"
 #include "../core/ngx_queues_api_problems.h"
-#include "../../store/queue/ngx_queues_store_schedule.h"
 
 
 #define NGX_QUEUES_API_QUEUE  "/v1/organizations/{org}/projects/{project}"    \
                               "/queues"
 
-#define NGX_QUEUES_API_CREATE_TRIES  4
 
-
-/* the context of a create or an update */
-typedef struct {
-    ngx_queues_store_queue_t   queue;
-    ngx_queues_list_t          schedules;
-    ngx_uint_t                 sets_schedules;
-    ngx_queues_store_once_t   *once;
-    u_char                     id[NGX_QUEUES_BASE_SHORT_LEN];
-    u_char                     uuid[NGX_QUEUES_BASE_UUID_LEN];
-} ngx_queues_api_write_t;
-
-
-static void ngx_queues_api_create_try(ngx_queues_api_t *api);
 static void ngx_queues_api_get(ngx_queues_api_t *api);
 
 
@@ -30,173 +15,19 @@ ngx_queues_api_scheduler_t      *ngx_queues_api_scheduler;
 
 
 static void
-ngx_queues_api_answer_queue(ngx_queues_api_t *api, ngx_uint_t status,
-    ngx_queues_store_queue_t *queue, ngx_queues_store_checked_t *checked)
+ngx_queues_api_answer_queue(ngx_queues_api_t *api,
+    ngx_queues_store_checked_t *checked)
 {
+    ngx_queues_store_counted_t *counted = &checked->counted;
+
     ngx_queues_json_t  out;
 
     ngx_queues_api_begin(api, &out, 512);
-    ngx_queues_api_queue_write(api, &out, queue);
-
-    if (checked) {
-        ngx_queues_api_counts_write(&out, &checked->counted.counts,
-                                    &checked->counted.totals);
-        ngx_queues_api_verdict_write(api, &out, &queue->name,
-                                     &checked->counted.totals,
-                                     &checked->verdict);
-        ngx_queues_api_scheduler->respond(api, status, &out, queue);
-        return;
-    }
-
-    (void) ngx_queues_api_end(api, status, &out);
-}
-
-
-ngx_int_t
-ngx_queues_api_read_schedules(ngx_queues_api_input_t *in, void *member)
-{
-    ngx_queues_api_write_t *write = in->api->data;
-
-    /* null removes all; a missing field keeps them */
-
-    write->sets_schedules = (in->value.raw.data != NULL);
-
-    return ngx_queues_api_absent(in)
-           ? NGX_OK : ngx_queues_api_scheduler->read(in, &write->schedules);
-}
-
-
-/* The schedules must also start if the client has gone or the reply is lost. */
-
-static void
-ngx_queues_api_schedules_stored(void *data, ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_t *api = data;
-    ngx_queues_api_write_t *write = api->data;
-
-    if (write->schedules.nelts
-        && (result->code == NGX_QUEUES_STORE_OK
-            || (result->code == NGX_QUEUES_STORE_UNAVAILABLE && !result->unsent)))
-    {
-        ngx_queues_api_scheduler->changed(&api->root);
-    }
-
-    ngx_queues_api_done_any(api, result);
-}
-
-
-static void
-ngx_queues_api_answer_write(ngx_queues_api_t *api, ngx_uint_t status,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_write_t *write = api->data;     /* NULL for a pause */
-    ngx_queues_store_queue_t *queue = result->reply;
-
-    ngx_str_t          rest, field = ngx_null_string;
-    ngx_queues_json_t  out;
-
-    if (result->code == NGX_QUEUES_STORE_BAD_SCHEDULE) {
-        rest = result->detail;
-
-        (void) ngx_queues_base_word(&rest, '"', &field);
-        (void) ngx_queues_base_word(&rest, '"', &field);
-
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field, "%V",
-                             &result->detail);
-
-    } else if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_settings_error(api, result);
-
-    } else if (write && write->sets_schedules) {
-
-        /* the stored reply of a repeated create lacks this */
-
-        queue->has_schedules = (write->schedules.nelts > 0);
-
-        ngx_queues_api_begin(api, &out, 1024);
-        ngx_queues_api_queue_write(api, &out, queue);
-        ngx_queues_api_scheduler->respond(api, status, &out, queue);
-
-    } else {
-        ngx_queues_api_answer_queue(api, status, queue, NULL);
-    }
-}
-
-
-static void
-ngx_queues_api_create_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    if (result->code == NGX_QUEUES_STORE_ID_TAKEN
-        && ++api->repeats < NGX_QUEUES_API_CREATE_TRIES)
-    {
-        ngx_queues_api_create_try(api);
-
-    } else {
-        ngx_queues_api_answer_write(api, NGX_HTTP_CREATED, result);
-    }
-}
-
-
-static void
-ngx_queues_api_create_try(ngx_queues_api_t *api)
-{
-    ngx_queues_api_write_t  *create;
-
-    create = api->data;
-
-    if (ngx_queues_api_new_id(api, create->id, create->uuid) != NGX_OK) {
-        return;
-    }
-
-    create->queue.id = (ngx_str_t) { sizeof(create->id), create->id };
-    create->queue.uuid = (ngx_str_t) { sizeof(create->uuid), create->uuid };
-
-    ngx_queues_api_await(api, ngx_queues_api_create_done,
-        create->sets_schedules
-        ? ngx_queues_store_schedule_create(&api->root, &create->schedules,
-                                           &create->queue, create->once,
-                                           ngx_queues_api_schedules_stored, api)
-        : ngx_queues_store_queue_create(&api->root, &create->queue,
-                                        create->once,
-                                        ngx_queues_api_done_any, api));
-}
-
-
-static void
-ngx_queues_api_create(ngx_queues_api_t *api)
-{
-    ngx_queues_api_write_t  *create;
-
-    create = ngx_queues_api_context(api, sizeof(ngx_queues_api_write_t));
-
-    if (create == NULL
-        || ngx_queues_api_idempotency(api, "CreateQueue", &create->once)
-           != NGX_OK
-        || ngx_queues_api_settings_read(api, &create->queue,
-                                        &create->queue.settings)
-           != NGX_OK)
-    {
-        return;
-    }
-
-    if (!ngx_queues_api_permits(api, NULL, &create->queue.name)) {
-        ngx_queues_api_error(api, NGX_QUEUES_API_PERMISSION_DENIED, NULL,
-                             "The credential lacks the permission "
-                             "queues.create on \"%V\".", &create->queue.name);
-        return;
-    }
-
-    if (create->sets_schedules
-        && ngx_queues_api_scheduler->admit(api, &create->schedules,
-                                           &create->queue.name)
-           != NGX_OK)
-    {
-        return;
-    }
-
-    ngx_queues_api_with_other(api, &create->queue.settings.dead_letter,
-                              ngx_queues_api_create_try);
+    ngx_queues_api_queue_write(api, &out, &counted->queue);
+    ngx_queues_api_counts_write(&out, &counted->counts, &counted->totals);
+    ngx_queues_api_verdict_write(api, &out, &counted->queue.name,
+                                 &counted->totals, &checked->verdict);
+    ngx_queues_api_scheduler->respond(api, NGX_HTTP_OK, &out, &counted->queue);
 }
 
 
@@ -216,8 +47,7 @@ ngx_queues_api_get_done(ngx_queues_api_t *api,
         }
 
     } else {
-        ngx_queues_api_answer_queue(api, NGX_HTTP_OK, &checked->counted.queue,
-                                    checked);
+        ngx_queues_api_answer_queue(api, checked);
     }
 }
 
@@ -228,114 +58,6 @@ ngx_queues_api_get(ngx_queues_api_t *api)
     ngx_queues_api_await(api, ngx_queues_api_get_done,
         ngx_queues_store_queue_count(&api->root, &api->ref,
                                      ngx_queues_api_queue_done, api));
-}
-
-
-static void
-ngx_queues_api_update_done(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_answer_write(api, NGX_HTTP_OK, result);
-}
-
-
-static void
-ngx_queues_api_update_start(ngx_queues_api_t *api)
-{
-    ngx_queues_api_write_t *update = api->data;
-
-    ngx_queues_schedule_update_t  args = {
-        update->schedules, { api->ref, update->queue.settings }
-    };
-
-    ngx_queues_api_await(api, ngx_queues_api_update_done,
-        update->sets_schedules
-        ? ngx_queues_store_schedule_update(&api->root, &args,
-                                           ngx_queues_api_schedules_stored, api)
-        : ngx_queues_store_queue_update(&api->root, &args.update,
-                                        ngx_queues_api_queue_done, api));
-}
-
-
-static void
-ngx_queues_api_update_check(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_write_t *update = api->data;
-    ngx_queues_store_queue_t *stored = result->reply;
-
-    if (update->sets_schedules) {
-        ngx_queues_api_limit_learn(api, result->place.queue);
-
-        if (ngx_queues_api_scheduler->admit(api, &update->schedules,
-                                            &stored->name)
-            != NGX_OK)
-        {
-            return;
-        }
-    }
-
-    if (ngx_queues_api_settings_delay(api, &update->queue.settings,
-                                      &stored->settings)
-        == NGX_OK)
-    {
-        ngx_queues_api_update_start(api);
-    }
-}
-
-
-/* not atomic with the update, but each send checks its delay again */
-
-static void
-ngx_queues_api_update_read(ngx_queues_api_t *api)
-{
-    ngx_queues_api_write_t *update = api->data;
-    ngx_queues_store_settings_t *settings = &update->queue.settings;
-
-    if (settings->delay <= 0 && settings->retention < 0
-        && !update->sets_schedules)
-    {
-        ngx_queues_api_update_start(api);
-        return;
-    }
-
-    ngx_queues_api_invoke(api, ngx_queues_store_queue_get, &api->ref,
-                          ngx_queues_api_update_check);
-}
-
-
-static void
-ngx_queues_api_update(ngx_queues_api_t *api)
-{
-    ngx_queues_api_write_t  *update;
-
-    update = ngx_queues_api_context(api, sizeof(ngx_queues_api_write_t));
-
-    if (update
-        && ngx_queues_api_settings_read(api, NULL, &update->queue.settings)
-           == NGX_OK)
-    {
-        ngx_queues_api_with_other(api, &update->queue.settings.dead_letter,
-                                  ngx_queues_api_update_read);
-    }
-}
-
-
-static void
-ngx_queues_api_set_paused(ngx_queues_api_t *api)
-{
-    ngx_queues_store_update_t  args = { .ref = api->ref };
-
-    if (ngx_queues_api_no_fields(api) != NGX_OK) {
-        return;
-    }
-
-    ngx_queues_store_settings_init(&args.settings);
-    args.settings.paused = (api->route->data != NULL);
-
-    ngx_queues_api_await(api, ngx_queues_api_update_done,
-        ngx_queues_store_queue_update(&api->root, &args,
-                                      ngx_queues_api_queue_done, api));
 }
 
 

@@ -214,6 +214,9 @@ void ngx_queues_api_counts_write(ngx_queues_json_t *out,
     ngx_queues_store_counts_t *counts, ngx_queues_store_totals_t *totals);
 
 /* Route handlers. */
+void ngx_queues_api_create(ngx_queues_api_t *api);
+void ngx_queues_api_update(ngx_queues_api_t *api);
+void ngx_queues_api_set_paused(ngx_queues_api_t *api);
 void ngx_queues_api_projects(ngx_queues_api_t *api);
 void ngx_queues_api_diagnostics(ngx_queues_api_t *api);
 void ngx_queues_api_history(ngx_queues_api_t *api);

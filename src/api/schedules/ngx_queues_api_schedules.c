@@ -19,9 +19,6 @@
 #define NGX_QUEUES_API_SCHEDULE_RETRY     100
 #define NGX_QUEUES_API_SCHEDULE_LONGEST   10000    /* to notice clock steps */
 
-/* seconds by which Redis's clock may go back without a warning */
-#define NGX_QUEUES_API_SCHEDULE_STEP_MAX  60
-
 
 static void ngx_queues_api_schedule_timer(ngx_event_t *ev);
 static void ngx_queues_api_schedule_done(void *data,
@@ -130,8 +127,6 @@ ngx_queues_api_schedule_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_api_schedule_t *schedule = data;
     ngx_queues_store_run_reply_t *reply = result->reply;
 
-    ngx_uint_t  is_ahead;
-
     if (result->code != NGX_QUEUES_STORE_OK) {
         ngx_queues_api_schedule_failed(schedule, result);
         return;
@@ -151,20 +146,7 @@ ngx_queues_api_schedule_done(void *data, ngx_queues_store_result_t *result)
                       &schedule->runner.label);
     }
 
-    is_ahead = (reply->through
-                > reply->now_ms / 1000 + NGX_QUEUES_API_SCHEDULE_STEP_MAX);
-
-    if (is_ahead && !schedule->logged_clock) {
-        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
-                      "schedule %V sends no runs for %L seconds, because "
-                      "Redis's clock went back; to restart it now, rename it, "
-                      "which can repeat runs",
-                      &schedule->runner.label,
-                      reply->through - reply->now_ms / 1000);
-    }
-
     schedule->logged_clash = (reply->has_namesake != 0);
-    schedule->logged_clock = is_ahead;
     schedule->logged_run = -1;
     schedule->backoff = 0;
 

@@ -30,6 +30,8 @@ typedef struct {
     /* the next call; its attributes hold the run's time at scheduled_for */
     ngx_queues_store_offer_t     call;
     u_char                      *scheduled_for;
+
+    unsigned                     logged_clock:1;
 } ngx_queues_api_runner_t;
 
 
@@ -44,7 +46,6 @@ typedef struct {
     ngx_msec_t                   redis_seen;     /* when it was reported */
     ngx_msec_t                   backoff;
     int64_t                      logged_run;     /* last failed run, or -1 */
-    unsigned                     logged_clock:1;
     unsigned                     logged_clash:1;
 } ngx_queues_api_schedule_t;
 

@@ -9,6 +9,9 @@
 /* ms; a lasting cause is found again every 10 s */
 #define NGX_QUEUES_API_IGNORED_HOLD  30000
 
+/* seconds by which Redis's clock may go back without a warning */
+#define NGX_QUEUES_API_SCHEDULE_STEP_MAX  60
+
 
 void
 ngx_queues_api_schedule_complete(ngx_queues_schedule_entry_t *entry)
@@ -111,6 +114,28 @@ ngx_queues_api_runner_offer(ngx_queues_api_runner_t *runner, ngx_str_t *root,
 }
 
 
+static void
+ngx_queues_api_runner_check_clock(ngx_queues_api_runner_t *runner,
+    ngx_queues_store_run_reply_t *reply)
+{
+    ngx_uint_t  is_ahead;
+
+    is_ahead = (reply->through
+                > reply->now_ms / 1000 + NGX_QUEUES_API_SCHEDULE_STEP_MAX);
+
+    if (is_ahead && !runner->logged_clock) {
+        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                      "schedule %V sends no runs for %L seconds, because "
+                      "Redis's clock went back; to restart it now, rename it, "
+                      "which can repeat runs",
+                      &runner->label,
+                      reply->through - reply->now_ms / 1000);
+    }
+
+    runner->logged_clock = is_ahead;
+}
+
+
 /* only the node that Redis accepted reports, so the nodes' counters add up */
 
 void
@@ -123,6 +148,8 @@ ngx_queues_api_runner_report(ngx_queues_api_runner_t *runner,
     int64_t                  missed;
     ngx_str_t                time;
     ngx_queues_base_cron_t  *cron;
+
+    ngx_queues_api_runner_check_clock(runner, reply);
 
     if (reply->outcome == NGX_QUEUES_STORE_RUN_NOT_DUE) {
         return;

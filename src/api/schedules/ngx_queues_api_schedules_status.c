@@ -11,8 +11,8 @@
 /* a store result does not outlive its handler, so these are copies */
 typedef struct {
     ngx_str_t                    ref;
-    ngx_str_t                    uuid;
     ngx_str_t                    name;
+    ngx_str_t                    members;     /* as JSON, for the list */
 } ngx_queues_api_scheduled_t;
 
 
@@ -187,10 +187,7 @@ ngx_queues_api_schedules_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_api_schedules_t *ctx = api->data;
-    ngx_queues_api_scheduled_t *queue = ctx->queue;
 
-    ngx_str_t                     id = { queue->ref.len - 1,
-                                         queue->ref.data + 1 };
     ngx_queues_store_schedules_t  deleted = { .now = 0 };
 
     if (result->code != NGX_QUEUES_STORE_OK
@@ -209,9 +206,7 @@ ngx_queues_api_schedules_done(ngx_queues_api_t *api,
 
     if (result->code == NGX_QUEUES_STORE_OK) {
         ngx_queues_json_object(ctx->out, NULL);
-        ngx_queues_json_string(ctx->out, "queueId", &queue->uuid);
-        ngx_queues_json_format(ctx->out, "queue", "que_%V", &id);
-        ngx_queues_json_string(ctx->out, "name", &queue->name);
+        ngx_queues_json_raw(ctx->out, NULL, &ctx->queue->members);
         ngx_queues_api_schedules_write(api, result->reply);
         ngx_queues_json_end_object(ctx->out);
     }
@@ -313,8 +308,18 @@ ngx_queues_api_schedules_add(ngx_queues_api_t *api,
     ngx_queues_api_schedules_t *ctx = api->data;
     ngx_queues_api_scheduled_t *copy = ctx->end++;
 
+    ngx_queues_json_t  members;
+
+    if (ctx->next) {
+        ngx_queues_api_json(api, &members, 512);
+        ngx_queues_api_queue_write(api, &members, queue);
+
+        if (ngx_queues_api_finish(api, &members, &copy->members) != NGX_OK) {
+            return NGX_ERROR;
+        }
+    }
+
     return ngx_queues_format(pool, &copy->ref, "q%V", &queue->id) == NGX_OK
-           && ngx_queues_format(pool, &copy->uuid, "%V", &queue->uuid) == NGX_OK
            && ngx_queues_format(pool, &copy->name, "%V", &queue->name) == NGX_OK
            ? NGX_OK : ngx_queues_api_no_memory(api);
 }
@@ -361,6 +366,9 @@ ngx_queues_api_schedules_list(ngx_queues_api_t *api, ngx_queues_json_t *out,
         return;
     }
 
+    ctx->out = out;
+    ctx->next = next;
+
     for (i = 0; i < n; i++) {
         if (ngx_queues_api_has_schedules(api, &queues[i])
             && ngx_queues_api_permits(api, NULL, &queues[i].name)
@@ -370,9 +378,6 @@ ngx_queues_api_schedules_list(ngx_queues_api_t *api, ngx_queues_json_t *out,
             return;
         }
     }
-
-    ctx->out = out;
-    ctx->next = next;
 
     ngx_queues_api_schedules_step(api);
 }

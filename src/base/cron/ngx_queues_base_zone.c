@@ -213,7 +213,7 @@ ngx_queues_base_zone_rule(ngx_queues_base_scan_t *in,
 
     } else {
         rule->is_julian = ngx_queues_base_scan_take(in, 'J');
-        rule->day = ngx_queues_base_zone_number(in, rule->is_julian, 365);
+        rule->day = ngx_queues_base_zone_number(in, rule->is_julian != 0, 365);
     }
 
     rule->time = ngx_queues_base_scan_take(in, '/')

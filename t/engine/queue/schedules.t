@@ -310,6 +310,16 @@ subtest 'entries of the setting "schedules"' => sub {
     is(named('schedule_claim')->{next}, -1, 'a deleted queue leaves nothing');
 };
 
+subtest 'the registry after the clock went back' => sub {
+    my $registry = sub { $r->call('FCALL', "${lib}_project_" . shift, 1, 'ngxq:projects', @_) };
+
+    $registry->(note => map { ($_, 3_600_000) } $root, "s:$root");
+    is_deeply($registry->(due => 6000, 10, ''), [''], 'nothing is due before');
+    advance(-100);
+    is_deeply($registry->(due => 6000, 10, ''), [ '', "s:$root", 0 ], 'then schedules are');
+    advance(100);
+};
+
 sound('the data is consistent');
 
 done_testing;

@@ -38,9 +38,9 @@ my @options = ('5,60', 1, 1, 3, '14,1,1', 1);
 my $old = f('queue_create', @old, @options, 'key1', 'hash');
 my $new = newer('queue_create', @new, 42, @options, 'key2', 'hash');
 my @known = @$new[0 .. 17, 19 .. $#$new];
-my @completed = (@$old[0 .. 17], 7, @options, 0, 0, '');
+my @completed = (@$old[0 .. 17], 7, @options, 0, 0, 0, '');
 
-is_deeply($new, [@new[0 .. 11], @$new[12, 13], 5, 6, 2, 60, 42, @options, 0, 0, ''],
+is_deeply($new, [@new[0 .. 11], @$new[12, 13], 5, 6, 2, 60, 42, @options, 0, 0, 0, ''],
           'it is the last argument and column before the options');
 is($r->call('HGET', "$root:q:$new[0]", 'extra'), 42, 'it is stored by name');
 is_deeply(newer('queue_get', 'nnew'), $new, 'it is read');

@@ -180,8 +180,9 @@ sub jobs {
                                      @responses],
               ['{"remind": 1} {"remind": 2}', '{"remind": 2}'],
               'two jobs are scheduled, and the first is cancelled');
-    is(join(' ', map { $_->{name} } map { @{ $_->{schedules} // [] } } @responses),
-       'nightly hourly', 'two jobs repeat');
+    is(join(' ', map { $_->{name} } map { @{ $_->{schedules} // [] } }
+                 map { @{ $_->{queues} // [$_] } } @responses),
+       'morning refresh nightly hourly', 'four jobs repeat');
     is(scalar(@duplicates), 2, 'the key and the id each find a duplicate');
     is($messages[$_]{messageId}, $messages[$_ - 1]{messageId}, "with the first send's id")
         for @duplicates;
