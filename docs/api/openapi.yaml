@@ -385,12 +385,14 @@ paths:
       - $ref: '#/components/parameters/messageId'
     get:
       operationId: GetMessage
-      summary: Get a message without receiving it
+      summary: Get a message without receiving it, or the record of a finished job
       x-permission: queues.messages.peek
+      parameters:
+        - {name: waitSeconds, in: query, description: 'Waits until the job has finished, and otherwise returns the message. Above 0, it needs finishedRetentionSeconds. The wait ends early if nginx quits or the JWT expires.', schema: {type: integer, minimum: 0, maximum: 20, default: 0}}
       responses:
         '200':
           description: OK
-          content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/MessageOrRecord'}}}
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
     delete:
@@ -787,7 +789,7 @@ components:
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
     range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
-    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, running, retrying, delayed], default: visible}}
+    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, running, retrying, delayed, finished], default: visible}}
 
   responses:
     Error:
@@ -942,9 +944,11 @@ components:
         maxMessageBytes: {type: integer, minimum: 1024, maximum: 1048576}
         maxBacklog: {type: integer, minimum: 0, maximum: 1000000000, description: 'Stored messages at which sends get 429 queue_full. 0: no limit'}
         deduplicationWindowSeconds: {type: integer, minimum: 0, maximum: 86400, description: 'How long a standard queue drops duplicates. 0: no window'}
+        finishedRetentionSeconds: {type: integer, minimum: 0, maximum: 2592000, description: 'How long a standard queue keeps the records of finished jobs. A change applies to stored records too. 0: none'}
         contentBasedDeduplication: {type: boolean}
         fairGroups: {type: boolean, description: Message groups take turns. Standard queues only}
         maxInFlightPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 'Above 0, it turns fairGroups on. 0: no limit, which leaves fairGroups on'}
+        priorities: {type: boolean, description: 'Allows a priority in sends. Standard queues only. If it is turned off, stored messages are delivered in any order'}
         rateLimit:
           type: [object, 'null']
           description: Limits the messages that receives return. Push deliveries ignore it. An update replaces the whole limit; null removes it
@@ -1011,8 +1015,8 @@ components:
       type: object
       description: Get adds counts, totals and schedules. List with view=full adds counts, totals and subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
-                 maxMessageBytes, maxBacklog, deduplicationWindowSeconds, contentBasedDeduplication,
-                 fairGroups, maxInFlightPerGroup, rateLimit, redrivePolicy, deadLettersOnExpiry, retryPolicy, state, createdAt, updatedAt]
+                 maxMessageBytes, maxBacklog, deduplicationWindowSeconds, finishedRetentionSeconds, contentBasedDeduplication,
+                 fairGroups, maxInFlightPerGroup, priorities, rateLimit, redrivePolicy, deadLettersOnExpiry, retryPolicy, state, createdAt, updatedAt]
       properties:
         queueId: {$ref: '#/components/schemas/Uuid'}
         queue: {$ref: '#/components/schemas/QueueShortId'}
@@ -1115,7 +1119,8 @@ components:
         groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues. Allowed in standard queues with fairGroups}
         deduplicationId: {type: string, minLength: 1, maxLength: 128, description: Needs a FIFO queue or deduplicationWindowSeconds. Not with key.}
         key: {$ref: '#/components/schemas/JobKey'}
-        ifExists: {type: string, enum: [replace, keep], description: 'With key: what happens to its unreceived message. The default, replace, also needs the permission queues.messages.delete.'}
+        ifExists: {type: string, enum: [replace, keep, keepUnfinished], description: 'With key: what happens to its unreceived message. keepUnfinished also keeps a running or retrying one. The default, replace, also needs the permission queues.messages.delete.'}
+        priority: {type: integer, minimum: 0, maximum: 9, description: 'The highest is received first. A value above 0 needs a queue with priorities, excludes groupId, and is stored as the attribute ezgh.priority. Default: 0'}
 
     SendRequest:
       oneOf:
@@ -1135,13 +1140,14 @@ components:
           maxItems: 10
           items:
             type: object
-            description: A message as peek returns it. Its sentAt, firstReceivedAt, nextAttemptAt, lastFailure, receiveCount, receiptHandle, seq and state are not restored. A message with bodyLost is rejected.
+            description: A message as peek returns it. Its sentAt, firstReceivedAt, nextAttemptAt, lastFailure, progress, receiveCount, receiptHandle, seq and state are not restored. A message with bodyLost is rejected.
             required: [body]
             properties:
               body: {type: string}
               attributes:
                 type: object
                 description: >-
+                  ezgh.priority (1 to 9, not with a group) restores the priority in a queue with priorities.
                   ezgh.groupId restores the group in a standard queue, and must equal any groupId. ezgh.key restores the job key there,
                   unless the message is a dead letter or has a receiveCount above 0. It is dropped if that key is taken. Of a dead letter's attributes, only
                   the reason is kept. ezgh.verified, ezgh.proof, ezgh.template and ezgh.reply are dropped. Other ezgh.* attributes get 400
@@ -1188,17 +1194,44 @@ components:
         deliverAt: {type: string, format: date-time, description: Only while the message is delayed}
         nextAttemptAt: {type: string, format: date-time, description: 'Peek and GetMessage, while the message waits for a retry'}
         lastFailure: {type: string, description: 'Peek and GetMessage, if the message has failed: "worker: REASON", "body_lost: CAUSE", "body_unreadable: CAUSE", or the class and status of a push failure'}
+        progress: {type: integer, minimum: 0, maximum: 100, description: 'Peek and GetMessage, if it was reported since the last receive'}
         firstReceivedAt: {type: [string, 'null'], format: date-time, description: Absent in webhooks}
         receiveCount: {$ref: '#/components/schemas/Count'}
         groupId: {type: string, description: FIFO queues only}
         seq: {type: string, pattern: '^\d+$', description: FIFO queues only}
         state: {type: string, enum: [visible, inFlight, delayed], description: GetMessage only}
 
+    FinishedJob:
+      type: object
+      required: [messageId, state, attributes, sentAt, finishedAt, receiveCount]
+      properties:
+        messageId: {$ref: '#/components/schemas/Uuid'}
+        state: {type: string, enum: [acknowledged, deadLettered, deleted]}
+        attributes: {type: object, additionalProperties: {type: string}}
+        sentAt: {$ref: '#/components/schemas/Timestamp'}
+        finishedAt: {$ref: '#/components/schemas/Timestamp'}
+        receiveCount: {$ref: '#/components/schemas/Count'}
+        lastFailure: {type: string, description: The ezgh.deadLetterReason of a dead-lettered job}
+        reply:
+          type: object
+          description: GetMessage only
+          required: [status, body]
+          properties:
+            status: {type: integer, minimum: 200, maximum: 599}
+            headers: {type: object, additionalProperties: {type: string}}
+            body: {type: string}
+            bodyEncoding: {type: string, enum: [base64], description: Present if the body is not UTF-8}
+
+    MessageOrRecord:
+      oneOf:
+        - {$ref: '#/components/schemas/Message'}
+        - {$ref: '#/components/schemas/FinishedJob'}
+
     MessagePage:
       type: object
       required: [messages, nextPageToken]
       properties:
-        messages: {type: array, items: {$ref: '#/components/schemas/Message'}}
+        messages: {type: array, items: {$ref: '#/components/schemas/MessageOrRecord'}}
         nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
 
     ReceiveRequest:
@@ -1220,6 +1253,7 @@ components:
             required: [receiptHandle]
             properties: {receiptHandle: {type: string}}
         ackResults: {type: array, items: {$ref: '#/components/schemas/ReceiptResult'}}
+        keepsFinished: {type: boolean, const: true, description: Present if there are messages and the queue has finishedRetentionSeconds}
 
     AckRequest:
       type: object
@@ -1244,6 +1278,7 @@ components:
               visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
               reason: {$ref: '#/components/schemas/FailureReason'}
               attempted: {type: boolean, description: 'False ends the delivery without using a receive, and excludes a reason'}
+              progress: {type: integer, minimum: 0, maximum: 100, description: 'A percentage. Not with a reason, or if attempted is false'}
 
     DeadLetterRequest:
       type: object

@@ -19,8 +19,6 @@ local credit, read_at, collected_at = 0, 0, 0
 local calls = 0                 -- since the last reading
 local reader                    -- see Memory.is_other_project()
 
-Admission.maxmemory = math.huge -- as of the last Admission.check_reserve()
-
 
 -- How many more messages a standard queue takes.
 function Admission.room(queue, max_backlog)
@@ -113,9 +111,9 @@ end
 
 local function read_credit(bytes)
     local now = Context.now()
-    local free, maxmemory, _, project = Memory.free_memory(Memory.STEPS_SHARE)
+    local free, _, _, project = Memory.free_memory(Memory.STEPS_SHARE)
 
-    reader, Admission.maxmemory = project, maxmemory
+    reader = project
 
     -- Newer servers count Lua's garbage as used memory.
     if bytes > free and abs(now - collected_at) >= COLLECT_PAUSE then

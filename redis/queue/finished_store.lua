@@ -18,7 +18,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Quota = require('lib.project'), require('lib.quota')
 local Lifetime, Report = require('lib.lifetime'), require('lib.report')
 local Admission, Keys = require('queue.admission'), require('queue.keys')
-local Records = require('queue.records')
+local Memory, Records = require('lib.memory'), require('queue.records')
 local append_pair, call, try, match = Lib.append_pair, redis.call, redis.pcall, string.match
 local max, min = math.max, math.min
 
@@ -26,6 +26,9 @@ FinishedStore.PREFIX = 'f:'     -- of its member in the maintenance schedule
 
 local MAX_BYTES = 67108864
 local SHARE = 0.25              -- of the project's limit, and of maxmemory
+local CROWDED = 0.75            -- of maxmemory: from here, records grow only to
+local CROWDED_PART = 1 / 32     -- this part of their cap
+local READING_LIFETIME = 100    -- ms for which a reading of free memory is used
 local OVERHEAD = 300            -- bytes of a record's field and index entry
 local REPLY_OVERHEAD = 100
 local ROUNDING = 1.25           -- worst case of the allocator's size classes
@@ -39,6 +42,7 @@ local EXPIRY_PAUSE = 1000       -- ms
 local TOTAL, REPLY = 'total', 'r'
 
 local renewed_at, remember_renewal = Lib.bounded_cache(2000)    -- by hash
+local read_at, free, maxmemory, reader = 0, 0, 0, nil
 
 
 -- name is "Q:G".
@@ -221,18 +225,32 @@ local function within(records, capacity)
 end
 
 
--- Makes room, and returns what within() does.
-local function admit(root, all_records)
-    local is_redis_full = Admission.check_reserve(select(2, within(all_records, MAX_BYTES)))
-    local capacity = min(MAX_BYTES, SHARE * min(Admission.maxmemory,
-                                                Context.limit and Context.limit.memory
-                                                or math.huge))
+-- Returns the bytes that a project's records may take, now that so many are added.  If Redis
+-- is crowded, new records replace old ones.  Otherwise those of many projects could fill it.
+local function capacity_for(root, bytes)
+    if math.abs(Context.now() - read_at) >= READING_LIFETIME or Memory.is_other_project(reader) then
+        local _
 
-    -- In a full Redis, new records only replace old ones.
-    if is_redis_full then
-        capacity = min(capacity, read_bytes(root, TOTAL))
+        read_at, free, maxmemory, _, reader = Context.now(), Memory.free_memory(CROWDED)
     end
 
+    local limit = Context.limit and Context.limit.memory or math.huge
+    local capacity = min(MAX_BYTES, SHARE * min(maxmemory, limit))
+
+    free = free - bytes
+
+    if free >= 0 then
+        return capacity
+    end
+
+    return min(capacity, max(read_bytes(root, TOTAL),
+                             Admission.check_reserve(bytes) and 0 or capacity * CROWDED_PART))
+end
+
+
+-- Makes room, and returns what within() does.
+local function admit(root, all_records)
+    local capacity = capacity_for(root, select(2, within(all_records, MAX_BYTES)))
     local records, bytes = within(all_records, capacity)
 
     if bytes == 0 or Context.limit and Quota.admit(root, bytes / ROUNDING) then

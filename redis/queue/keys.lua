@@ -215,7 +215,7 @@ function Keys.plan(root, s, skip_cache)
 
     Keys.plan_sub(p)
 
-    if byte(ret) == byte('0') then
+    if match(ret, '^0%d') then
         p.keeps_finished = true
     end
 
@@ -238,6 +238,12 @@ function Keys.pack(flags, q, gen, low, settings)
                     settings.vt, settings.wait,
                     ((settings.fr or '0') ~= '0' and '0' or '') .. settings.ret,
                     settings.id, settings.name }, ':')
+end
+
+
+-- A descriptor string with the mark of finished jobs set or removed.
+function Keys.with_finished(s, is_kept)
+    return (string.gsub(s, ':0?(%d+:[^:]*:[^:]*)$', is_kept and ':0%1' or ':%1'))
 end
 
 

@@ -131,11 +131,6 @@ function Records.sync_copies(queue)
     if settings then
         Settings.write_copies(queue.hot, settings)
         Version.repair(queue, settings)
-
-        if settings.fr ~= '0' and not queue.keeps_finished then
-            call('HSET', queue.hot, 's', Keys.pack(sub(Keys.read_plan(queue.hot), 1, 1), queue.q,
-                                                   queue.gen, queue.low or '0-0', settings))
-        end
     end
 end
 

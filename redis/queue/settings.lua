@@ -7,7 +7,7 @@
 
 local Settings = ...
 local Lib, Report = require('lib.lib'), require('lib.report')
-local Rate = require('lib.rate')
+local Rate, Keys = require('lib.rate'), require('queue.keys')
 local append_pair, gmatch, concat = Lib.append_pair, string.gmatch, table.concat
 local call, try, match, max = redis.call, redis.pcall, string.match, math.max
 
@@ -86,6 +86,7 @@ local STORED_LINES = 14
 local STORED_EMPTY = '-'
 
 local FIELDS, BY_NAME, COLUMNS, ARGUMENTS, OPTIONS = { 'v', 'sl' }, {}, {}, {}, {}
+local COPIES = { 's', 'op' }        -- fields of the state hash
 local known_options, remember_options = Lib.bounded_cache(1000)
 
 for _, options in ipairs({ false, true }) do
@@ -105,6 +106,8 @@ for _, setting in ipairs(COLUMNS) do
 
     if setting.option then
         OPTIONS[setting.option] = setting
+    elseif setting.copy then
+        COPIES[#COPIES + 1] = setting.name
     end
 end
 
@@ -187,8 +190,8 @@ end
 
 
 -- wanted is false for an absent field.
-local function write_copy(state_key, field, wanted)
-    if read_state_field(state_key, field) == wanted then
+local function write_copy(state_key, stored, field, wanted)
+    if stored[field] == wanted then
         return
     end
 
@@ -231,15 +234,18 @@ end
 
 -- Writes the copies that differ from a record.
 function Settings.write_copies(state_key, record)
+    local stored = Lib.read_record(state_key, COPIES)
+
     for _, setting in ipairs(LIST) do
         if setting.copy then
             local value = record[setting.name]
 
-            write_copy(state_key, setting.name, value ~= setting.default and value)
+            write_copy(state_key, stored, setting.name, value ~= setting.default and value)
         end
     end
 
-    write_copy(state_key, 'op', pack_options(record))
+    write_copy(state_key, stored, 'op', pack_options(record))
+    write_copy(state_key, stored, 's', stored.s and Keys.with_finished(stored.s, record.fr ~= '0'))
 end
 
 

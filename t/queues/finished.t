@@ -159,6 +159,18 @@ subtest 'a redriven job is unfinished again' => sub {
     is(outcome_of($_), 'acknowledged 1', 'each waiter gets the new record') for @requests;
 };
 
+subtest 'a waiter does not repeat its scan' => sub {
+    my ($source, $queue) = (NgxQueues::Queue->new($server), queue());
+    my ($id) = reverse $source->send(('x') x 450);
+
+    expect($source->post('/redrive', { destinationQueueId => $queue->name }), 200);
+    is(job($queue, "$id?waitSeconds=1")->{state}, 'visible', 'it finds a moved job');
+
+    my @reads = reads_of($id);
+
+    cmp_ok(scalar(grep { $_->{commands} > 100 } @reads), '==', 1, 'with one long step');
+};
+
 subtest 'replies and pages' => sub {
     my $queue = queue();
     my @replies = ({ status => 200, body => qq/{"rows":\0"\x{20ac}"}/ }, { status => 204, body => '' },

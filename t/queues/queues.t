@@ -21,7 +21,7 @@ sub queue {
     my %default = (visibilityTimeoutSeconds => 30, receiveWaitSeconds => 0,
                    retentionSeconds => 345600, delaySeconds => 0,
                    maxMessageBytes => 262144, maxBacklog => 0,
-                   deduplicationWindowSeconds => 0);
+                   deduplicationWindowSeconds => 0, finishedRetentionSeconds => 0);
     my $counts = delete $is{counts};
 
     return '^\{"queueId":"' . $uuid . '","queue":"que_[0-9a-hjkmnp-tv-z]{12}",'
@@ -29,9 +29,9 @@ sub queue {
         . join(',', map { "\"$_\":" . ($is{$_} // $default{$_}) }
                qw/visibilityTimeoutSeconds receiveWaitSeconds retentionSeconds
                   delaySeconds maxMessageBytes maxBacklog
-                  deduplicationWindowSeconds/)
+                  deduplicationWindowSeconds finishedRetentionSeconds/)
         . ',"contentBasedDeduplication":false,"fairGroups":false,'
-        . '"maxInFlightPerGroup":0,"rateLimit":null,"redrivePolicy":null,'
+        . '"maxInFlightPerGroup":0,"priorities":false,"rateLimit":null,"redrivePolicy":null,'
         . '"deadLettersOnExpiry":false,"retryPolicy":null,"state":"active",'
         . "\"createdAt\":\"$time\",\"updatedAt\":\"$time\""
         . (defined $counts ? ",\"counts\":\\{$counts}" : '')
@@ -47,7 +47,7 @@ our $nothing = '"sent":0,"acknowledged":0,"expired":0,"deadLettered":0,"failedAt
 our %all = (visibilityTimeoutSeconds => 43200, receiveWaitSeconds => 20,
            retentionSeconds => 34560000, delaySeconds => 900,
            maxMessageBytes => 1048576, maxBacklog => 1000000000,
-           deduplicationWindowSeconds => 86400);
+           deduplicationWindowSeconds => 86400, finishedRetentionSeconds => 2592000);
 our $all = join ',', map { "\"$_\":$all{$_}" } sort keys %all;
 our $least = '"visibilityTimeoutSeconds":0,"receiveWaitSeconds":0,'
              . '"retentionSeconds":60,"delaySeconds":0,"maxMessageBytes":1024';

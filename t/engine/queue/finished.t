@@ -148,6 +148,23 @@ subtest 'a full Redis' => sub {
     is((records_of($queue))[0], "$job->{id} a 1", 'the new one replaces an old one');
 };
 
+subtest 'a crowded Redis' => sub {
+    my $queue = fresh_queue();
+
+    $r->call(SETRANGE => 'filler', 20 << 20, 'x');
+
+    my ($used) = $r->call(qw/INFO memory/) =~ /used_memory:(\d+)/;
+
+    $r->call(qw/CONFIG SET maxmemory/, int($used / 0.8));
+    advance(1);
+
+    my ($last) = reverse map { run_jobs($queue, 100) } 1 .. 15;
+
+    $r->call(qw/CONFIG SET maxmemory 0/);
+    cmp_ok(total(), '<', $used / 100, 'records leave the rest to messages');
+    ok((grep { $_ eq "$last->{id} a 1" } records_of($queue)), 'the newest are kept');
+};
+
 for my $letters (qw/fh fx fb fo/) {
     for my $damage (['DEL'], [SET => 'x']) {
         my $queue = fresh_queue();
