@@ -68,10 +68,12 @@ for my $limit (0, 1) {
     $dead->post('/redrive', { messageIds => [$redriven] });
 
     switch_to($current);
+    $queue->counts;
+    is(state_of($queue, $done), 'acknowledged', 'after the upgrade, GetQueue restores the setting');
     $queue->send($unique, { body => 'urgent', priority => 1 });
-    is(bodies(@jobs = $queue->drain), 'urgent redriven unique', 'after the upgrade, priorities and keys work');
+    is(bodies(@jobs = $queue->drain), 'urgent redriven unique', 'priorities and keys work');
     $queue->ack(@jobs);
-    is(state_of($queue, $_), 'acknowledged', 'and so do records') for $done, $redriven;
+    is(state_of($queue, $redriven), 'acknowledged', 'a new record replaces the old one');
 }
 
 $current->finish;
