@@ -83,9 +83,10 @@ function turn() {
 
 async function ask(w) {
   w.busy = true
+  w.due = Infinity                        // unless watchAgain() is called meanwhile
   try {
     const result = await w.run()
-    w.due = Date.now() + EVERY * (result?.intervals ?? 1)
+    w.due = Math.min(w.due, Date.now() + EVERY * (result?.intervals ?? 1))
     if (wait) {
       wait = 0
       resting = 0
@@ -131,10 +132,10 @@ const MINUTES = 5
 const past = new Map()                    // queueId → [{ at, counts, totals }]
 
 /**
- * Adds "running". An older node omits "retrying", so all its messages in flight count as running.
+ * Adds "running" to history points and to the counts of 0.5.0. Without "retrying", all messages in flight count as running.
  * @param {Record<string, number>} counts
  */
-const withRunning = (counts) => ({ ...counts, running: counts.inFlight - (counts.retrying ?? 0) })
+const withRunning = (counts) => ({ running: counts.inFlight - (counts.retrying ?? 0), ...counts })
 
 function remember(queue) {
   const samples = past.get(queue.queueId) ?? []

@@ -69,6 +69,19 @@ function confirmIn(options) {
   return asked
 }
 
+/** @type {Record<string, number>} */
+const DELAY_UNITS = { d: 86400, h: 3600, m: 60, s: 1 }
+
+/**
+ * @param {string} text a whole number; seconds can also be written as in "14d"
+ * @param {string} [unit]
+ * @returns {number | undefined}
+ */
+function parseAmount(text, unit) {
+  const parts = /^(\d{1,15})$/.exec(text) ?? (unit === "seconds" && /^(\d{1,9}) ?([smhd])$/.exec(text))
+  return parts ? Number(parts[1]) * DELAY_UNITS[parts[2] ?? "s"] : undefined
+}
+
 // { node, name, input, … } of a label, an input, a hint and the place of its error
 
 /**
@@ -87,14 +100,14 @@ function field(name, label, { hint, type = "text", value = "", unit, wide, optio
   if (type === "textarea") input = h("textarea", { ...given, value, spellcheck: "false" })
   else if (options) input = h("select", given, options.map(([v, text]) => h("option", { value: v }, text)))
   else if (type === "checkbox") input = h("input", { ...given, type, checked: value === true })
-  else input = h("input", { type: type === "number" ? "text" : type, inputmode: type === "number" ? "numeric" : null,
+  else input = h("input", { type: type === "number" ? "text" : type, inputmode: type === "number" && unit !== "seconds" ? "numeric" : null,
                             autocomplete: "off", spellcheck: "false", list: list && `${id}-list`, ...given, value })
   if (options) input.value = value
 
   const echo = unit && h("span", { "aria-hidden": "true" })
   const words = () => {
-    const n = input.value.trim()
-    echo.textContent = !/^\d+$/.test(n) ? "" : unit === "bytes" ? bytes(Number(n)) : unit === "seconds" ? duration(Number(n)) : ""
+    const n = parseAmount(input.value.trim(), unit)
+    echo.textContent = n === undefined ? "" : unit === "bytes" ? bytes(n) : unit === "seconds" ? duration(n) : ""
   }
   if (unit) {
     input.addEventListener("input", words)
@@ -127,8 +140,9 @@ function field(name, label, { hint, type = "text", value = "", unit, wide, optio
     get number() {
       const text = input.value.trim()
       if (text === "") return undefined
-      if (!/^\d{1,15}$/.test(text)) throw new Refused(400, "invalid_argument", "Enter a whole number.", { field: name })
-      return Number(text)
+      const amount = parseAmount(text, unit)
+      if (amount !== undefined) return amount
+      throw new Refused(400, "invalid_argument", unit === "seconds" ? "Enter whole seconds, or a duration such as 5m, 2h or 14d." : "Enter a whole number.", { field: name })
     },
   }
 }
@@ -183,6 +197,7 @@ function confirmByName({ title, name, warning, caution, action, submit }) {
   typed.input.addEventListener("input", () => { asked.go.disabled = typed.input.value !== name })
   const asked = confirmIn({ title, inside: [h("p", {}, warning), caution && note(caution, "warn"), typed.node], action, submit, ready: false, focus: true })
   typed.input.focus()
+  return asked
 }
 
 // shown once

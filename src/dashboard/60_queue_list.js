@@ -23,7 +23,7 @@ const queueCounts = (counts) => [
  * @param {Record<string, unknown>} [properties]
  */
 const retriesLink = (queueId, properties) =>
-  h("a", { href: messagesHref(queueId, { state: "inFlight", only: "waiting" }), ...properties }, "Show failure reasons")
+  h("a", { href: messagesHref(queueId, { state: "retrying" }), ...properties }, "Show failure reasons")
 
 function queueLink(queue, text = queue.name) {
   return h("a", { href: `#/queues/${queue.queue}` }, text)
@@ -33,8 +33,6 @@ const kindBadge = (queue) => queue.kind === "fifo" && h("span", { class: "badge"
 
 /** @param {Resource} queue */
 const archiveBadge = (queue) => isArchive(queue) && h("span", { class: "badge" }, "Archive")
-
-const HISTORIES_PER_VISIT = 10
 
 function listPage() {
   const overview = new QueueOverview()
@@ -57,10 +55,6 @@ class QueueOverview {
   maxPages = SURVEY_PAGES
   /** @type {Survey | null} what the list shows: the project, or the result of a search */
   listed = null
-  /** @type {Map<string, Resource>} the latest of each queue, for its subscription */
-  latest = new Map()
-  /** @type {Map<string, StoredPoint[]>} */
-  minutes = new Map()
   /** @type {Map<string, HTMLElement>} */
   rows = new Map()
   layout = ""
@@ -112,10 +106,7 @@ class QueueOverview {
     return survey(async (query) => {
       if (prefix) query.set("prefix", prefix)
       const page = await listQueuesWithStatus(query)
-      for (const queue of page.queues) {
-        this.latest.set(queue.queue, queue)
-        if (queue.counts) remember(queue)
-      }
+      for (const queue of page.queues) if (queue.counts) remember(queue)
       return page
     }, this.maxPages, onFirstPage)
   }
@@ -128,40 +119,19 @@ class QueueOverview {
     const queues = await this.read("", (first) => {
       if (isCurrent() && !this.listed && !this.walk.text && !this.walk.from.at(-1)) this.draw({ ...first, more: false })
     })
-    const drawList = () => isCurrent() && !this.walk.text && this.draw(queues)
     this.intervals = queues.requests
-    drawList()
-    if (isCurrent() && await this.loadHistories(queues.resources)) drawList()
+    if (isCurrent() && !this.walk.text) this.draw(queues)
 
     const [pubsub, gateList] = await Promise.all([subscriptions, gates])
-    if (isCurrent()) this.attention.show({ ...queues, resources: queues.resources.map((queue) => this.withTrend(queue)) }, pubsub, gateList)
+    if (isCurrent()) this.attention.show(queues, pubsub, gateList)
     this.intervals = Math.max(queues.requests, pubsub?.requests ?? 0)
     return { intervals: this.intervals }
-  }
-
-  // A single survey shows no trend, so the largest suspect backlogs get theirs from the stored history.
-
-  async loadHistories(queues) {
-    const suspects = queues.filter((queue) => queue.counts && !queue.counts.deadLetterSource && !isArchive(queue) && !this.minutes.has(queue.queue)
-      && backlogOf(queue) > 0 && (queue.totals?.failedAttempts > 0 || queue.counts.oldestMessageAgeSeconds >= GROWING_AGE_SECONDS))
-      .sort((a, b) => backlogOf(b) - backlogOf(a)).slice(0, HISTORIES_PER_VISIT - this.minutes.size)
-    await Promise.all(suspects.map(async ({ queue }) => {
-      this.minutes.set(queue, [])
-      this.minutes.set(queue, await storedHistory(queue, "3h").catch(() => []))
-    }))
-    return suspects.length > 0
-  }
-
-  withTrend(queue) {
-    const samples = past.get(queue.queueId)
-    return samples ? { ...queue, trend: trendOf(samples, this.minutes.get(queue.queue)) } : queue
   }
 
   draw(listed = this.listed) {
     const { resources, more } = this.listed = listed
     const { from, text } = this.walk
-    const sorted = resources.map((queue) => ({ queue, rank: problemsOf(this.withTrend(queue))[0]?.rank ?? Number.MAX_VALUE }))
-      .sort((a, b) => a.rank - b.rank).map(({ queue }) => queue)
+    const sorted = [...resources].sort(worstFirst)
     while (from.length > 1 && from.at(-1) >= sorted.length) from.pop()
     const end = (from.at(-1) ?? 0) + PAGE
     const shown = sorted.slice(end - PAGE, end)
@@ -185,8 +155,7 @@ class QueueOverview {
   }
 
   showStatus(queue) {
-    const { subscription, lastExpiredAt } = this.latest.get(queue.queue)
-    this.rows.get(queue.queue)?.querySelector(".status").replaceChildren(...statusBadges(this.withTrend({ ...queue, subscription, lastExpiredAt })))
+    this.rows.get(queue.queue)?.querySelector(".status").replaceChildren(...rowStatus(queue))
   }
 
   row(queue, columns) {

@@ -2,8 +2,8 @@
 // The "Needs attention" card on the first page.
 
 /**
- * @typedef {Monitored & { name: string, queue?: string, queueId?: string }} Resource
- * @typedef {{ resource: Resource, problems: Problem[], hasNoDeadLetters?: boolean, isGate?: boolean }} Finding
+ * @typedef {Monitored & { name: string, queue?: string, queueId?: string, isGate?: boolean }} Resource
+ * @typedef {{ resource: Resource, problems: Problem[], hasNoDeadLetters: boolean }} Finding
  * @typedef {{ resources: Resource[], requests: number, more: boolean }} Survey
  */
 
@@ -43,20 +43,19 @@ function findingsTable() {
   return liveTable({
     caption: "Problems, most urgent first",
     columns: [["Name"], ["Problem", "problem"], ["Details", "details"]],
-    key: (/** @type {Finding} */ { resource, isGate }) => (isGate ? `gate ${resource.name}` : resource.queue ?? resource.name),
-    title(/** @type {Finding} */ { resource, isGate }) {
-      if (isGate) return [h("a", { href: "#/gates" }, resource.name), badge("Gate", "")]
+    key: (/** @type {Finding} */ { resource }) => (resource.isGate ? `gate ${resource.name}` : resource.queue ?? resource.name),
+    title(/** @type {Finding} */ { resource }) {
+      if (resource.isGate) return [h("a", { href: "#/gates" }, resource.name), badge("Gate", "")]
       return resource.queue ? queueLink(resource) : [subLink(idOf(resource.name)), badge("Pub/Sub", "")]
     },
-    put(/** @type {Finding} */ { resource, problems, hasNoDeadLetters = false }, /** @type {HTMLElement[]} */ [labels, details]) {
-      const [{ label, detail }] = problems
+    put(/** @type {Finding} */ { resource, problems, hasNoDeadLetters }, /** @type {HTMLElement[]} */ [labels, details]) {
       const { queue, counts, redrivePolicy } = resource
-      labels.replaceChildren(...problems.map((problem) => badge(problem.label, problem.tone)))
-      if (!details.firstChild) details.append(h("span", { class: "clamped" }), queue ? retriesLink(queue, {}) : h("a", {}), h("a", {}, "Open dead letters"))
+      labels.replaceChildren(...problemBadges(problems))
+      if (!details.firstChild) details.append(h("span", {}), queue ? retriesLink(queue, {}) : h("a", {}), h("a", {}, "Open dead letters"))
       const [text, reasons, deadLetters] = /** @type {HTMLElement[]} */ ([...details.children])
-      text.replaceChildren(...errorText(detail))
+      text.replaceChildren(...problemMessages(problems))
       reasons.hidden = !queue || !counts?.retrying
-      deadLetters.hidden = label !== PROBLEM.deliveries || !redrivePolicy || hasNoDeadLetters
+      deadLetters.hidden = !problems.some(({ code }) => code === "deliveries_failing" || code === "jobs_failing") || !redrivePolicy || hasNoDeadLetters
       if (redrivePolicy) deadLetters.setAttribute("href", messagesHref(redrivePolicy.deadLetterQueueId, {}))
     },
   })
@@ -72,7 +71,7 @@ class AttentionCard {
     this.expand = button("Show all", onExpand, "link")
     this.footer = h("p", { class: "under" }, this.coverage, " ", this.expand)
     this.problems = card("Needs attention", { class: "table" }, h("div", {}, this.table.node))
-    this.allClear = note("Nothing needs attention: no failures, pauses, dead letters, recent expiries, or growing or old backlogs.", "ok")
+    this.allClear = note("Nothing needs attention.", "ok")
     this.node = h("div", { class: "attention" })
   }
 
@@ -84,25 +83,29 @@ class AttentionCard {
   show(queues, subscriptions, gates) {
     const resources = [...queues.resources, ...subscriptions?.resources ?? []]
     const empty = new Set(queues.resources.filter(({ counts }) => counts?.visible === 0).map(({ queueId }) => queueId))
-    const ofResources = resources.map((resource) => ({ resource, problems: problemsOf(resource), hasNoDeadLetters: empty.has(resource.redrivePolicy?.deadLetterQueueId) }))
-    const findings = [...(gates ?? []).map(gateFinding), ...ofResources]
-      .filter(({ problems }) => problems.length > 0).sort((a, b) => a.problems[0].rank - b.problems[0].rank)
+    /** @type {Resource[]} */
+    const all = [...resources, ...(gates ?? []).map(({ name, problems }) => ({ name, problems, isGate: true }))]
+    const findings = all.sort(worstFirst).map((resource) => ({
+      resource, problems: resource.problems?.filter(needsAttention) ?? [], hasNoDeadLetters: empty.has(resource.redrivePolicy?.deadLetterQueueId),
+    })).filter(({ problems }) => problems.length > 0)
     const shown = this.isExpanded ? findings : findings.slice(0, ATTENTION_ROWS)
     const more = queues.more || subscriptions?.more
-    const unknown = resources.filter(({ queue, counts, subscription }) => !counts || (queue && subscription === undefined)).length
+    const unchecked = all.filter(({ problems }) => !problems).length
+    const partlyChecked = all.filter(({ deliveriesChecked }) => deliveriesChecked === false).length
 
     this.table.show(shown)
     this.coverage.textContent = [
       shown.length < findings.length && `Showing ${shown.length} of ${count(findings.length)}.`,
       more && `Checked the first ${count(resources.length)} queues and subscriptions.`,
-      unknown && `${plural(unknown, "queue")} could not be fully checked. This needs queues.get and queues.subscriptions.list.`,
+      unchecked && `Not checked: ${plural(unchecked, "resource")}. This needs nodes of 0.6.0 or later, and the permission queues.get.`,
+      partlyChecked && `The push deliveries of ${plural(partlyChecked, "queue")} were not checked. This needs queues.subscriptions.list.`,
       !subscriptions && "Pub/Sub subscriptions could not be checked.",
       !gates && "Gates could not be checked.",
     ].filter(Boolean).join(" ")
     this.expand.hidden = !more && shown.length === findings.length
     this.footer.hidden = this.coverage.textContent === ""
     this.problems.hidden = findings.length === 0
-    this.allClear.hidden = findings.length > 0 || unknown > 0 || !subscriptions || !gates
+    this.allClear.hidden = findings.length > 0 || unchecked + partlyChecked > 0 || !subscriptions || !gates
     keepChildren(this.node, resources.length || gates?.length !== 0 ? [this.problems, this.allClear, this.footer] : [])
   }
 }

@@ -6,7 +6,7 @@
 const SETTINGS = [
   ["visibilityTimeoutSeconds", "Visibility timeout", "seconds", "30", "How long a received message stays hidden: 0 to 43,200."],
   ["receiveWaitSeconds", "Receive wait time", "seconds", "0", "How long a long poll waits for a message: 0 to 20."],
-  ["retentionSeconds", "Retention", "seconds", "345600", "How long a message is kept: 60 to 34,560,000."],
+  ["retentionSeconds", "Retention", "seconds", "345600", "How long a message is kept, such as 14d. In seconds: 60 to 34,560,000."],
   ["delaySeconds", "Delay", "seconds", "0", "How long a new message is hidden: 0 to 900."],
   ["maxMessageBytes", "Max message size", "bytes", "262144", "1,024 to 1,048,576."],
   ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000."],
@@ -56,7 +56,7 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
   })
 
   const fifo = () => (queue ? queue.kind : kind.input.value) === "fifo"
-  const deduplicates = () => fifo() || Number(windowField.input.value) > 0
+  const deduplicates = () => fifo() || parseAmount(windowField.text, "seconds") > 0
   const turn = () => {
     windowField.node.hidden = fifo()
     dedup.node.hidden = !deduplicates()
@@ -119,6 +119,9 @@ async function editQueue({ queue, deadLetterName, subscription }, done) {
       if (policy && policy.deadLetterQueueId === deadLetterName && policy.maxReceiveCount === queue.redrivePolicy?.maxReceiveCount
         && policy.onExpiry === queue.redrivePolicy.onExpiry) {
         delete values.redrivePolicy
+      }
+      if (values.retentionSeconds < queue.retentionSeconds) {
+        await confirmRetention(queue.name, await get(queueAt(queue.queue)), "retentionSeconds", values.retentionSeconds)
       }
       await call("PATCH", queueAt(queue.queue), values)
       const ignored = subscription ? ["retryPolicy" in values && IGNORED_DELAYS, values.rateLimit && IGNORED_RATE] : []

@@ -1,5 +1,5 @@
 
-// Dialogs that retry, run or delete any number of messages by id.
+// Dialogs that redrive, run or delete any number of messages by id.
 
 /**
  * @typedef {{ messageId: string, error: string }} Failure
@@ -9,6 +9,46 @@
  * @property {HTMLElement} [criteria] says how the messages were chosen
  * @property {(ids: string[]) => void} onRemoved
  */
+
+/**
+ * @typedef {object} MessageAction
+ * @property {(which: string) => string} label for "selected" or "all matches", or "" in a row
+ * @property {string} kind of its button
+ * @property {(match: Match, queue: Queue) => boolean} appliesTo
+ * @property {(selection: Selection, scheduled?: boolean) => void} confirm
+ */
+
+/** @type {MessageAction[]} */
+const MESSAGE_ACTIONS = [{
+  label: (which) => `Redrive ${which}`.trim(), kind: "plain", confirm: redriveMessages,
+  appliesTo: (match, { counts }) => match.state === "visible" && (match.isDeadLetter || Boolean(counts.deadLetterSource)),
+}, {
+  label: (which) => `Replay ${which}`.trim(), kind: "plain", confirm: replayMessages,
+  appliesTo: ({ state }, { archive = false }) => state === "visible" && archive,
+}, {
+  label: (which) => (which ? `Run ${which} now` : "Run now"), kind: "plain", confirm: runMessages,
+  appliesTo: ({ state }, { kind }) => state === "retrying" || (state === "delayed" && kind !== "fifo"),
+}, {
+  label: (which) => `Delete ${which}`.trim(), kind: "danger plain", confirm: deleteMessages, appliesTo: () => true,
+}]
+
+/**
+ * A button for each action. offer() shows those that apply to any of the matches.
+ * @param {(action: MessageAction) => string} label
+ * @param {(action: MessageAction) => void} act
+ */
+function actionButtons(label, act) {
+  const nodes = MESSAGE_ACTIONS.map((action) => button(label(action), () => act(action), action.kind))
+  return {
+    nodes,
+    /** @type {(queue: Queue, matches: Match[], usable?: Match[]) => void} a button is disabled unless it applies to a usable match */
+    offer(queue, matches, usable = matches) {
+      MESSAGE_ACTIONS.forEach(({ appliesTo }, i) => Object.assign(nodes[i], {
+        hidden: !matches.some((match) => appliesTo(match, queue)), disabled: !usable.some((match) => appliesTo(match, queue)),
+      }))
+    },
+  }
+}
 
 const IDS_PER_REQUEST = 100
 
@@ -131,15 +171,15 @@ function confirmBulk({ ids, criteria, onRemoved }, bulk, options) {
 }
 
 /** @param {Selection} selection */
-function retryMessages(selection) {
+function redriveMessages(selection) {
   const { queue, ids } = selection
   const destination = field("destinationQueueId", "Destination", { hint: "Leave empty to return each message to its source queue." })
   const send = async (/** @type {string[]} */ messageIds) => (await post(`${queueAt(queue.queue)}/redrive`,
     { messageIds, destinationQueueId: destination.text || undefined }, { has: "failed" })).failed
 
   confirmBulk(selection, new BulkRun(ids, "moved", send), {
-    title: `Retry ${plural(ids.length, "message")}?`, action: "Retry", kind: "first",
-    inside: [h("p", {}, "A retried message keeps its ID, body and attributes. Its receive count restarts."), destination.node],
+    title: `Redrive ${plural(ids.length, "message")}?`, action: "Redrive", kind: "first",
+    inside: [h("p", {}, "A redriven message keeps its ID, body and attributes. Its receive count restarts."), destination.node],
   })
 }
 

@@ -1,15 +1,6 @@
 
 // The Messages card of a queue: search, progress, paging and actions on all matches.
 
-/** @type {Record<string, string>} */
-const NO_MESSAGES = {
-  visible: "No visible messages. Unacknowledged messages are under In flight.",
-  inFlight: "No messages in flight.",
-  running: "No messages are running.",
-  waiting: "No messages wait for a retry.",
-  delayed: "No delayed messages.",
-}
-
 // Once its page is full, a scan reads this much before it asks to continue.
 const UNASKED_MESSAGES = 20000
 const UNASKED_CHARACTERS = 64 * 2 ** 20
@@ -39,38 +30,30 @@ class MessagesCard {
     this.summary = h("span", { class: "muted small number", "aria-live": "polite", tabindex: "-1" })
     this.progress = h("progress", { "aria-label": "Search progress" })
     this.toggle = button("Stop", () => (this.reading ? this.stop() : this.read(true)), "link")
-    this.retryAll = button("Retry all matches…", () => this.actOnAll(retryMessages), "plain")
-    this.runAll = button("Run all matches now…", () => this.actOnAll(runMessages), "plain")
-    this.deleteAll = button("Delete all matches…", () => this.actOnAll(deleteMessages), "danger plain")
-    this.actions = h("span", { class: "row end" }, this.retryAll, this.runAll, this.deleteAll)
-    this.parts = radioSwitch("Messages in flight", IN_FLIGHT_PARTS, filter.only, (only) => this.apply({ only }))
-    this.runRetries = button("Run all waiting retries now…", () => runAllRetries(page), "plain")
-    this.partsRow = h("div", { class: "row parts" }, this.parts, this.runRetries)
+    this.actions = actionButtons(({ label }) => `${label("all matches")}…`, (action) => this.actOnAll(action))
+    this.runRetries = button("Run all now…", () => runAllRetries(page), "plain")
     this.reasonText = h("span", {})
     this.reason = h("p", { class: "note chosen" }, this.reasonText, button("Show all reasons", () => this.apply({ reason: "" }), "link"))
     this.notice = h("div", {})
     this.previous = button("Previous", () => this.turn(-1), "")
     this.next = button("Next", () => this.turn(1), "")
-    this.replayAll = button("Replay all matches…", () => this.actOnAll(replayMessages), "plain")
-    this.actions.prepend(this.replayAll)
     this.pager = h("nav", { class: "pages", "aria-label": "Pages" }, this.previous, this.next)
 
     const head = filter.message ? [h("a", { href: messagesHref(page.queue.queue, {}) }, "Show all messages")] : [this.form.state, this.limit]
     if (!filter.message && page.queue.kind !== "fifo") this.form.finder.append(button("Find by key", () => findByKey(page.queue), "plain"))
     this.node = card(filter.message ? "Message" : "Messages", { class: filter.message && "single", head: [head, button("Refresh", () => this.load(), "plain")] },
-      !filter.message && [this.partsRow, this.form.node], this.reason, h("div", { class: "row scan" }, this.summary, this.progress, this.toggle, this.actions),
+      !filter.message && this.form.node, this.reason,
+      h("div", { class: "row scan" }, this.summary, this.progress, this.toggle, h("span", { class: "row end" }, this.runRetries, this.actions.nodes)),
       this.notice, this.list.node, this.pager)
   }
 
   get pageSize() { return Number(this.limit.value) }
 
-  get inFlight() { return this.scan.state === "inFlight" }
-
   get filtered() { return Boolean(this.filter.search || this.filter.reason || this.filter.since || this.filter.until) }
 
   // The API lists in queue order and has no filters, so these need every message.
   get needsAll() {
-    return Boolean(this.filtered || this.filter.order || this.inFlight || this.page.queue.counts.deadLetterSource || this.scan.hasReasons)
+    return Boolean(this.filtered || this.filter.order || this.page.queue.counts.deadLetterSource || this.scan.hasReasons)
   }
 
   load(toEnd = false) {
@@ -102,25 +85,26 @@ class MessagesCard {
     this.filter = { ...this.filter, ...change }
     this.offset = 0
     history.replaceState(null, "", messagesHref(this.page.queue.queue, this.filter))
-    if (change.state || change.search || this.filter.search !== this.scan.text) this.load()
+    if ("state" in change || change.search || this.filter.search !== this.scan.text) this.load()
     else this.read()
   }
 
   /**
    * Repeats an old scan first: a message keeps its id if it is retried and fails for another reason.
-   * Messages in flight change within seconds, so their scan is always repeated.
-   * @param {(selection: Selection) => void} confirm
+   * Jobs that are running or being retried change within seconds, so their scan is always repeated.
+   * @param {MessageAction} action
    * @param {string} reason
    */
-  async actOnAll(confirm, reason = this.filter.reason) {
+  async actOnAll({ appliesTo, confirm }, reason = this.filter.reason) {
     const { filter } = this
-    if (this.inFlight || Date.now() - this.scan.startedAt > STALE_SCAN_MS) await this.load(true)
+    const isChanging = [...this.scan.found.values()].some((match) => isInFlight(match.state) || (match.reason && !match.isDeadLetter))
+    if (isChanging || Date.now() - this.scan.startedAt > STALE_SCAN_MS) await this.load(true)
     if (filter !== this.filter || !this.scan.done || !this.node.isConnected) return
 
-    const only = this.inFlight && (reason || confirm === runMessages) ? "waiting" : filter.only
-    const ids = [...this.scan.found.values()].filter(timeFilter(filter)).filter(inPart(only)).filter(hasReason(reason)).map((match) => match.id)
-    if (ids.length === 0) say(this.inFlight ? "No messages match anymore." : "These messages are no longer in the queue.")
-    else confirm({ queue: this.page.queue, ids, criteria: filterCriteria({ ...filter, only, reason }), onRemoved: (gone) => this.removed(gone) })
+    const { queue } = this.page
+    const ids = [...this.scan.found.values()].filter(timeFilter(filter)).filter(hasReason(reason)).filter((match) => appliesTo(match, queue)).map((match) => match.id)
+    if (ids.length === 0) say("No messages match anymore.")
+    else confirm({ queue, ids, criteria: filterCriteria({ ...filter, state: this.scan.state, reason }), onRemoved: (gone) => this.removed(gone) })
   }
 
   /** @param {number} direction */
@@ -178,52 +162,46 @@ class MessagesCard {
   draw() {
     const { scan: { found, done, state }, filter } = this
     const inTime = [...found.values()].filter(timeFilter(filter))
-    const matches = this.matches = inTime.filter(inPart(filter.only)).filter(hasReason(filter.reason))
+    const matches = this.matches = inTime.filter(hasReason(filter.reason))
     if (filter.order) matches.reverse().sort((a, b) => b.time - a.time)
     while (done && this.offset > 0 && this.offset >= matches.length) this.offset -= this.pageSize
     const end = this.offset + this.pageSize
     const shown = filter.order && this.reading && !done ? [] : matches.slice(this.offset, end)
 
-    this.reasons.show(filter.only === "running" ? [] : inTime)
-    this.drawParts(inTime)
-    this.list.show(shown, state, done && matches.length === 1)
+    this.reasons.show(inTime)
+    this.list.node.classList.toggle("mixed", state === "all")
+    this.list.show(shown, done && matches.length === 1)
     this.drawProgress(shown.length)
     this.reason.hidden = !filter.reason
     this.reasonText.replaceChildren("Reason: ", ...visibleText(filter.reason))
-    this.actions.hidden = !this.filtered || !done || matches.length === 0
-    this.retryAll.hidden = !matches.some((match) => this.list.canRetry(match, state))
-    this.runAll.hidden = !matches.some((match) => this.list.canRun(match, state))
+    this.actions.offer(this.page.queue, this.filtered && done ? matches : [])
+    this.runRetries.hidden = state !== "retrying" || this.filtered || matches.length === 0
     this.previous.disabled = this.offset === 0
     this.next.disabled = done ? matches.length <= end : matches.length < end
-    this.replayAll.hidden = !matches.every((match) => canReplay(match, state))
     this.pager.hidden = this.previous.disabled && this.next.disabled
     this.notice.replaceChildren()
-    this.drawEmptyState()
+    this.drawCounts()
   }
 
-  drawEmptyState() {
-    if (this.scan.done && this.matches.length === 0) this.notice.replaceChildren(h("div", { class: "empty" }, this.emptyState()))
-  }
-
-  /** @param {Match[]} matches */
-  drawParts(matches) {
-    this.partsRow.hidden = !this.inFlight
-    this.runRetries.hidden = this.filtered || this.filter.only === "running" || (this.scan.done && !this.scan.hasReasons)
-    for (const [index, [part, text]] of IN_FLIGHT_PARTS.entries()) {
-      const [input, label] = this.parts.children[index].childNodes
-      input.checked = part === this.filter.only
-      label.textContent = `${text} (${count(matches.filter(inPart(part)).length)}${this.scan.done ? "" : "+"})`
-    }
+  // Draws the parts that follow the queue's counts.
+  drawCounts() {
+    this.form.showTabs(this.filter, this.page.queue)
+    if (!this.scan.done || this.matches.length > 0) return
+    const empty = h("div", { class: "empty" }, this.emptyState())
+    if (!empty.isEqualNode(this.notice.firstChild)) this.notice.replaceChildren(empty)
   }
 
   /** @param {number} shown */
   drawProgress(shown) {
     const { scan: { done, scanned, unsearched, state, truncated }, matches: { length }, filtered, filter } = this
-    const total = done && !truncated ? scanned : Math.max(this.page.queue.counts[state], scanned)
+    /** @type {Record<string, number>} */
+    const counts = withRunning(this.page.queue.counts)
+    const stored = state === "all" ? counts.visible + counts.inFlight + counts.delayed : counts[state] ?? 0
+    const total = done && !truncated ? scanned : Math.max(stored, scanned)
     const unfinished = !done && this.needsAll && !filter.message
 
     this.summary.setAttribute("aria-busy", String(this.reading !== null))
-    this.summary.textContent = filter.message ? (shown ? `State: ${Object.fromEntries(STATES)[state]}.` : "") : [
+    this.summary.textContent = filter.message ? (shown ? `State: ${STATES[this.matches[0].state]}.` : "") : [
       filtered && `Searched ${count(scanned)} of ${plural(total, "message")}: ${plural(length, "match", "matches")}.`,
       unsearched > 0 && `The content of ${plural(unsearched, "message")} is lost, and could not be searched.`,
       !filtered && unfinished && `Read ${count(scanned)} of ${plural(total, "message")}.`,
@@ -236,17 +214,21 @@ class MessagesCard {
   }
 
   emptyState() {
-    const { state, only, search, message } = this.filter
-    const deadLetterQueue = this.page.queue.redrivePolicy?.deadLetterQueueId
+    const { filter: { search, message }, scan: { state }, page: { queue } } = this
+    const deadLetterQueue = queue.redrivePolicy?.deadLetterQueueId
+    /** @type {Record<string, number>} */
+    const counts = withRunning(queue.counts)
+    const others = state === "all" || message ? [] : queueCounts(counts).filter(([, name]) => name !== state && counts[name] > 0)
+    const links = others.length > 0 && h("p", {}, "Other messages are under ", others.map(([label, name], i) =>
+      [i > 0 && ", ", h("a", { href: messagesHref(queue.queue, { ...this.filter, state: name }) }, label)]), ".")
     if (!message && !this.filtered) {
-      if (state === "visible" && this.page.queue.counts.retrying) {
-        return [h("p", {}, "No messages are visible, but some are waiting for a retry."), h("p", {}, retriesLink(this.page.queue.queue))]
-      }
-      return [h("p", {}, NO_MESSAGES[only || state]), state === "visible" && button("Send a test message", () => sendMessage(this.page), "")]
+      return [h("p", {}, state === "all" ? "No messages." : `No ${STATES[state].toLowerCase().replace(" ", "-")} messages.`),
+        links || (state === "visible" && button("Send a test message", () => sendMessage(this.page), ""))]
     }
     return [
       h("p", {}, message ? `Message ${message} is not in this queue. It may have been acknowledged, moved or deleted, or it has expired.`
-        : "No message in this state matches the filter."),
+        : `No message in this ${state === "all" ? "queue" : "state"} matches the filter.`),
+      links,
       deadLetterQueue && (search || message) && h("p", {}, h("a", { href: messagesHref(deadLetterQueue, { search, message }) }, "Look for it in the dead letters")),
     ]
   }

@@ -1,11 +1,18 @@
 
 // The filter of the Messages card: its form, and its place in the URL.
 
-const NO_FILTER = { state: "visible", only: "", search: "", reason: "", since: "", until: "", order: "", message: "" }
-const STATES = [["visible", "Visible"], ["inFlight", "In flight"], ["delayed", "Delayed"]]
-const IN_FLIGHT_PARTS = [["", "All"], ["running", "Running"], ["waiting", "Retrying"]]
+const NO_FILTER = { state: "", search: "", reason: "", since: "", until: "", order: "", message: "" }
+
+/** @type {Record<string, string>} "inFlight" is for older links, and for nodes that do not count retries */
+const STATES = { all: "All", visible: "Visible", inFlight: "In flight", running: "Running", retrying: "Retrying", delayed: "Delayed" }
+
+// The links of 0.5.0 have state=inFlight, and one of these in "only".
+const IN_FLIGHT_PARTS = new Map([["running", "running"], ["waiting", "retrying"]])
 
 /** @typedef {typeof NO_FILTER} Filter */
+
+/** @param {Filter} filter */
+const chosenState = ({ state, search }) => state || (search ? "all" : "visible")
 
 /**
  * @param {string} queueId
@@ -26,8 +33,7 @@ const urlParameters = () => new URLSearchParams(location.hash.replace(/^[^?]*/, 
 function filterInUrl() {
   /** @type {Record<string, (value: string) => boolean>} */
   const rules = {
-    state: (value) => STATES.some(([state]) => state === value), order: (value) => value === "newest", since: isTimestamp, until: isTimestamp,
-    only: (value) => given.get("state") === "inFlight" && IN_FLIGHT_PARTS.some(([part]) => part === value),
+    state: (value) => Object.hasOwn(STATES, value), order: (value) => value === "newest", since: isTimestamp, until: isTimestamp,
   }
   const given = urlParameters()
   const project = given.get("project") ?? currentProject()
@@ -35,6 +41,11 @@ function filterInUrl() {
     throw new Refused(400, "invalid_argument", `This link is for the project ${project}. Log out, then log in to that project.`)
   }
   given.delete("project")
+  const part = given.getAll("state").join() === "inFlight" && IN_FLIGHT_PARTS.get(given.getAll("only").join())
+  if (part) {
+    given.set("state", part)
+    given.delete("only")
+  }
   for (const [name, value] of given) {
     if (!Object.hasOwn(NO_FILTER, name) || given.get(name) !== value || rules[name]?.(value) === false) {
       throw new Refused(400, "invalid_argument", `This link has an invalid filter: ${name}=${value}. Remove it from the address.`)
@@ -70,13 +81,10 @@ function timeFilter({ since, until }) {
 /** @type {(reason: string) => (match: Match) => boolean} */
 const hasReason = (reason) => (match) => !reason || match.reason === reason
 
-/** @type {(only: string) => (match: Match) => boolean} */
-const inPart = (only) => (match) => !only || (only === "waiting") === (match.due !== undefined)
-
 /** @param {Filter} filter */
-const filterCriteria = ({ state, only, search, reason, since, until }) => pairs(
+const filterCriteria = ({ state, search, reason, since, until }) => pairs(
   reason && ["Reason", visibleText(reason)], search && ["Search", visibleText(search)],
-  since && ["Since", moment(since)], until && ["Before", moment(until)], ["State", Object.fromEntries(only ? IN_FLIGHT_PARTS : STATES)[only || state]])
+  since && ["Since", moment(since)], until && ["Before", moment(until)], ["State", STATES[state]])
 
 /**
  * @param {string} label
@@ -98,14 +106,18 @@ class FilterForm {
   constructor(filter, apply) {
     const onsubmit = (/** @type {Event} */ event) => {
       event.preventDefault()
-      apply({ search: this.search.value.trim(), since: timestampIn(this.since), until: timestampIn(this.until) })
+      const search = this.search.value.trim()
+      apply({ search, since: timestampIn(this.since), until: timestampIn(this.until), ...(search && { state: "" }) })
     }
     const timeInput = (/** @type {"since" | "until"} */ bound) => h("input", {
       type: "datetime-local", step: 1, max: "9999-12-31T23:59:59", value: localTime(filter[bound]),
       onchange: () => apply({ [bound]: timestampIn(this[bound]) }),
     })
 
-    this.state = radioSwitch("State", STATES, filter.state, (state) => apply({ state, only: "" }))
+    this.state = radioSwitch("State", Object.entries(STATES), "", (state) => apply({ state: state === "all" ? "" : state }))
+    this.state.classList.add("states")
+    /** @type {HTMLElement[]} */
+    this.tabs = [...this.state.children].map((tab) => fill(tab, {}, [" ", h("span", { class: "number" })]))
     this.search = h("input", {
       type: "search", "aria-label": "Search messages", placeholder: "Text, message ID or attribute=value", spellcheck: "false",
       value: filter.search, oninput: () => { if (this.search.value === "") apply({ search: "" }) },
@@ -122,9 +134,24 @@ class FilterForm {
         h("p", { class: "under" }, "Local time at which a message was sent, or a dead letter failed.")))
   }
 
+  /**
+   * @param {Filter} filter
+   * @param {Queue} queue
+   */
+  showTabs(filter, queue) {
+    /** @type {Record<string, number>} */
+    const counts = withRunning(queue.counts)
+    const offered = [chosenState(filter), filter.search && "all", ...queueCounts(counts).map(([, state]) => state)]
+    keepChildren(this.state, this.tabs.filter((tab) => {
+      const [input, number] = /** @type {HTMLInputElement[]} */ ([...tab.children])
+      input.checked = input.value === chosenState(filter)
+      number.textContent = input.value in counts ? `(${count(counts[input.value])})` : ""
+      return offered.includes(input.value)
+    }))
+  }
+
   /** @param {Filter} filter */
-  show({ state, search, since, until, order }) {
-    for (const input of this.state.querySelectorAll("input")) input.checked = input.value === state
+  show({ search, since, until, order }) {
     this.search.value = search
     this.since.value = localTime(since)
     this.until.value = localTime(until)

@@ -1,5 +1,5 @@
 
-// A list of messages that can be selected, retried, run and deleted.
+// A list of messages that can be selected, redriven, run and deleted.
 
 /**
  * @typedef {Monitored & { queue: string, name: string, kind: string, retentionSeconds: number, counts: Record<string, number>,
@@ -7,6 +7,9 @@
  * @typedef {{ queue: Queue, subscription?: SubscriptionSummary | null, refreshCounts: () => void, again: () => void }} QueuePage
  *   subscription is undefined while it is unknown
  */
+
+/** @param {Match} match */
+const versionOf = ({ state, due, reason }) => [state, due, reason].join()
 
 class MessageList {
   /** @type {Map<string, { match: Match, node: HTMLElement, checkbox: HTMLInputElement, disclosure: HTMLDetailsElement }>} */
@@ -23,28 +26,18 @@ class MessageList {
     this.choose = (/** @type {string[]} */ ids) => ({ queue: page.queue, ids, onRemoved })
     this.all = h("input", { type: "checkbox", onchange: () => this.selectAll() })
     this.tally = h("span", { class: "muted small" })
-    this.retryButton = button("Retry selected", () => retryMessages(this.choose(this.selected())), "first plain")
-    this.runButton = button("Run selected now", () => runMessages(this.choose(this.selected())), "first plain")
-    this.deleteButton = button("Delete selected", () => deleteMessages(this.choose(this.selected())), "danger plain")
+    this.actions = actionButtons(({ label }) => label("selected"), ({ appliesTo, confirm }) =>
+      confirm(this.choose(this.selected().filter((match) => appliesTo(match, page.queue)).map((match) => match.id))))
     this.openAll = button("Open all", () => this.toggleAll(), "link small")
     this.items = h("ol", {})
     this.node = h("div", { hidden: true },
       h("div", { class: "selection row" }, h("label", { class: "row" }, this.all, "Select page"), this.openAll, this.tally,
-        h("span", { class: "row end" }, this.retryButton, this.runButton, this.deleteButton)),
+        h("span", { class: "row end" }, this.actions.nodes)),
       this.items)
-    this.replayButton = button("Replay selected", () => replayMessages(this.choose(this.selected())), "plain")
-    this.retryButton.after(this.replayButton)
   }
 
-  /** @type {(match: Match, state: string) => boolean} */
-  canRetry = (match, state) => match.reason !== undefined && state !== "inFlight"
-
-  /** @type {(match: Match, state: string) => boolean} */
-  canRun = (match, state) => match.due !== undefined || (state === "delayed" && this.page.queue.kind !== "fifo")
-
   selected() {
-    return [...this.rows.values()].filter((row) => row.checkbox.checked).map((row) => row.match)
-      .sort((a, b) => a.position - b.position).map((match) => match.id)
+    return [...this.rows.values()].filter((row) => row.checkbox.checked).map((row) => row.match).sort((a, b) => a.position - b.position)
   }
 
   selectAll() {
@@ -62,31 +55,26 @@ class MessageList {
   showSelection() {
     const { length } = this.selected()
     this.openAll.textContent = this.allOpen ? "Close all" : "Open all"
-    this.replayButton.disabled = length === 0
     this.all.checked = length > 0 && length === this.rows.size
     this.all.indeterminate = length > 0 && length < this.rows.size
     this.tally.textContent = length ? `${count(length)} selected` : ""
-    this.retryButton.disabled = this.runButton.disabled = this.deleteButton.disabled = length === 0
+    this.actions.offer(this.page.queue, [...this.rows.values()].map((row) => row.match), this.selected())
   }
 
   /**
-   * Rows that stay are not redrawn, so they keep their selection and focus, unless the message has failed again.
+   * Rows that stay are not redrawn, so they keep their selection and focus, unless the message has changed.
    * @param {Match[]} matches
-   * @param {string} state
    * @param {boolean} isOnly opens the row, because no other message matches
    */
-  show(matches, state, isOnly) {
+  show(matches, isOnly) {
     const previous = this.rows
     this.rows = new Map(matches.map((match) => {
       const row = previous.get(match.id)
-      return [match.id, row && row.match.due === match.due ? row : this.row(match, state)]
+      return [match.id, row && versionOf(row.match) === versionOf(match) ? row : this.row(match)]
     }))
     keepChildren(this.items, [...this.rows.values()].map((row) => row.node))
     if (isOnly) for (const { disclosure } of this.rows.values()) disclosure.open = true
-    this.replayButton.hidden = !matches.every((match) => canReplay(match, state))
     this.node.hidden = matches.length === 0
-    this.retryButton.hidden = !matches.some((match) => this.canRetry(match, state))
-    this.runButton.hidden = !matches.some((match) => this.canRun(match, state))
     this.showSelection()
   }
 
@@ -100,22 +88,19 @@ class MessageList {
     return node
   }
 
-  /**
-   * @param {Match} match
-   * @param {string} state
-   */
-  row(match, state) {
+  /** @param {Match} match */
+  row(match) {
     const { queue } = this.page.queue
     const checkbox = h("input", { type: "checkbox", "aria-label": `Select message ${match.id}`, onchange: () => this.showSelection() })
     const summary = h("summary", {}, h("span", { class: "what mono" }, match.id))
     const disclosure = h("details", {}, summary)
     const describe = (/** @type {Message} */ message) => {
       const complete = () => {
-        if (disclosure.open && !summary.nextSibling) disclosure.append(h("div", { class: "opened" }, this.details(match, message, state)))
+        if (disclosure.open && !summary.nextSibling) disclosure.append(h("div", { class: "opened" }, this.details(match, message)))
         this.showSelection()
       }
       summary.replaceChildren()
-      fill(summary, {}, messageSummary(message, state))
+      fill(summary, {}, messageSummary(message, match.state))
       disclosure.addEventListener("toggle", complete)
       if (disclosure.open) complete()
     }
@@ -128,19 +113,17 @@ class MessageList {
   /**
    * @param {Match} match
    * @param {Message} message
-   * @param {string} state
    */
-  details(match, message, state) {
+  details(match, message) {
     const { queue } = this.page
     const source = sourceOf(message)
     const chosen = this.choose([message.messageId])
-    const scheduled = state === "delayed"
+    const scheduled = match.state === "delayed"
     const [text, tools] = message.bodyLost ? lostBody() : body(message.body)
     tools.append(h("span", { class: "row end" },
       h("a", { class: "small", href: messagesHref(queue.queue, { message: message.messageId }) }, "Link"),
-      this.canRetry(match, state) && button("Retry", () => retryMessages(chosen), "plain"),
-      this.canRun(match, state) && button("Run now", () => runMessages(chosen), "plain"),
-      button(scheduled ? "Cancel delivery" : "Delete", () => deleteMessages(chosen, scheduled), "danger plain")))
+      MESSAGE_ACTIONS.filter(({ appliesTo }) => appliesTo(match, queue)).map(({ label, kind, confirm }) =>
+        button(scheduled && confirm === deleteMessages ? "Cancel delivery" : label(""), () => confirm(chosen, scheduled), kind))))
 
     const request = requestOf(message)
     return [messageFacts(message), source && failureNote(message.attributes ?? {}, this.sourceLink(source), queue), retryNote(message),

@@ -52,16 +52,17 @@ function reasonKey(reason) {
   })
 }
 
+/** @param {Message} message */
+const isDeadLetter = (message) => Boolean(message.attributes?.[REASON_ATTRIBUTE] || sourceOf(message))
+
+/** @param {Message} message */
+const reasonOf = (message) => message.lastFailure || message.attributes?.[REASON_ATTRIBUTE] || ""
+
 /**
  * @param {Message} message
- * @param {string} state
- * @returns {string | undefined} undefined unless it waits for a retry, or is a dead letter that is not in flight
+ * @returns {string} empty unless it has a reason, waits for a retry or is a dead letter
  */
-function reasonGroup(message, state) {
-  if (state === "inFlight") return message.nextAttemptAt && (reasonKey(message.lastFailure ?? "") || "(no reason)")
-  const reason = message.attributes?.[REASON_ATTRIBUTE]
-  return reason || sourceOf(message) ? reasonKey(reason ?? "") || "(no reason)" : undefined
-}
+const reasonGroup = (message) => reasonKey(reasonOf(message)) || (message.nextAttemptAt || isDeadLetter(message) ? "(no reason)" : "")
 
 /**
  * Binary bodies often contain text, such as an order number.

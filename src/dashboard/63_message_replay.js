@@ -1,9 +1,6 @@
 
 // Replays an archive's messages. They have no source queue, so a destination is required.
 
-/** @type {(match: Match, state: string) => boolean} */
-const canReplay = (match, state) => state === "visible" && match.reason === undefined
-
 /** @param {Selection} selection */
 function replayMessages(selection) {
   const { queue, ids } = selection

@@ -20,10 +20,10 @@ function oneLine(text) {
  * @param {string} state
  */
 function lastResult(message, state) {
-  const { attributes, lastFailure, nextAttemptAt, deliverAt, receiveCount } = message
-  const reason = lastFailure ?? attributes?.[REASON_ATTRIBUTE]
+  const { deliverAt, receiveCount } = message
+  const reason = reasonOf(message)
   if (message.bodyLost) return badge("Body lost", "bad")
-  if (state === "inFlight" && !nextAttemptAt) return badge("Running", "ok")
+  if (state === "running") return badge("Running", "ok")
   if (reason) {
     const { kind, text } = splitReason(reason)
     // The badge already has the status.
@@ -42,6 +42,7 @@ function messageSummary(message, state) {
   const request = requestOf(message)
   return [
     h("span", { class: "when muted" }, timeAt(messageTime(message))),
+    h("span", { class: "state muted" }, STATES[state]),
     h("span", { class: "what mono" }, request?.line ? [h("strong", {}, oneLine(request.line)), " "] : [],
       h("span", { class: `preview${request?.line ? " muted" : ""}` }, isBinary(message) ? "(binary data)" : oneLine(message.body))),
     request && h("span", { class: "proof" }, verificationMark(request)),

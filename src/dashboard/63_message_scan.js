@@ -6,6 +6,7 @@
  * @property {string} messageId
  * @property {string} body
  * @property {boolean} [bodyLost]
+ * @property {string} [state] only in a get by id
  * @property {string} sentAt
  * @property {number} receiveCount
  * @property {Record<string, string>} [attributes]
@@ -21,7 +22,9 @@
  * @property {string} id
  * @property {number} position in the queue's order
  * @property {number} time in milliseconds
- * @property {string} [reason] the group of a dead letter or a waiting retry
+ * @property {string} state
+ * @property {string} reason its group, or empty if it has not failed
+ * @property {boolean} isDeadLetter
  * @property {number} [due] the time of a waiting retry, in milliseconds
  * @property {Message} [message] absent once the scan holds KEPT_CHARACTERS
  */
@@ -31,6 +34,18 @@ const KEPT_CHARACTERS = 16 * 2 ** 20
 
 /** @type {(queueId: string, id: string) => string} */
 const queueMessageAt = (queueId, id) => `${queueAt(queueId)}/messages/${encodeURIComponent(id)}`
+
+/** @param {string} state */
+const isInFlight = (state) => state === "running" || state === "retrying"
+
+/**
+ * @param {Message} message
+ * @param {string} listed the state that the request named
+ */
+function exactState(message, listed) {
+  const { state = listed, nextAttemptAt } = message
+  return state !== "inFlight" ? state : nextAttemptAt ? "retrying" : "running"
+}
 
 class MessageScan {
   /** @type {Map<string, Match>} by id, because a busy queue can list a message twice */
@@ -50,11 +65,12 @@ class MessageScan {
    * @param {string} queueId
    * @param {Filter} filter
    */
-  constructor(queueId, { state, search, message }) {
+  constructor(queueId, filter) {
     this.queueId = queueId
-    this.state = state
-    this.text = search
-    this.messageId = message
+    this.state = chosenState(filter)
+    this.text = filter.search
+    this.messageId = filter.message
+    this.unreadStates = this.state === "all" && !filter.message ? ["visible", "inFlight", "delayed"] : [this.state]
   }
 
   /**
@@ -62,14 +78,26 @@ class MessageScan {
    * @param {() => boolean} cancelled
    */
   async readPage(limit, cancelled) {
-    const query = new URLSearchParams({ limit: String(limit), state: this.state, ...(this.token && { pageToken: this.token }) })
+    const [listed] = this.unreadStates
+    const query = new URLSearchParams({ limit: String(listed === this.state ? limit : SEARCH_PAGE), state: listed, ...(this.token && { pageToken: this.token }) })
     const read = () => get(`${queueAt(this.queueId)}/messages?${query}`, { has: "messages" })
-    const page = await (this.messageId ? this.readOne() : this.token ? withPatience(read, cancelled) : read())
+    const page = await (this.messageId ? this.readOne() : this.token ? withPatience(read, cancelled) : read()).catch((error) => {
+      if (error.status !== 400 || !isInFlight(listed)) throw error
+    })
     if (cancelled()) return
+    if (!page) {
+      // 0.5.0 rejects state=running, and earlier versions also state=retrying.
+      Object.assign(this, { unreadStates: ["inFlight"], token: "", scanned: 0 })
+      return
+    }
 
-    for (const message of page.messages) this.add(message)
+    for (const message of page.messages) {
+      const state = exactState(message, listed)
+      if (this.messageId || !isInFlight(this.state) || state === this.state) this.add(message, state)
+    }
     this.token = page.nextPageToken
-    this.done = !this.token
+    if (!this.token) this.unreadStates.shift()
+    this.done = this.unreadStates.length === 0
     this.truncated = !("nextPageToken" in page)
   }
 
@@ -77,17 +105,19 @@ class MessageScan {
     const message = await get(queueMessageAt(this.queueId, this.messageId), { has: "messageId" }).catch((error) => {
       if (error.code !== "message_not_found") throw error
     })
-    this.state = message?.state ?? this.state
     return { messages: message ? [message] : [], nextPageToken: null }
   }
 
-  /** @param {Message} message */
-  add(message) {
+  /**
+   * @param {Message} message
+   * @param {string} state
+   */
+  add(message, state) {
     const size = Object.values(message.attributes ?? {}).reduce((sum, value) => sum + value.length, message.body.length)
-    const reason = reasonGroup(message, this.state)
+    const reason = reasonGroup(message)
     this.scanned++
     this.characters += size
-    this.hasReasons ||= reason !== undefined
+    this.hasReasons ||= reason !== ""
     if (this.text && !messageMatches(message, this.text)) {
       if (message.bodyLost) this.unsearched++
       this.found.delete(message.messageId)      // it may have matched before it failed again
@@ -96,7 +126,7 @@ class MessageScan {
 
     this.kept += size
     this.found.set(message.messageId, {
-      id: message.messageId, position: ++this.position, time: messageTime(message), reason,
+      id: message.messageId, position: ++this.position, time: messageTime(message), state, reason, isDeadLetter: isDeadLetter(message),
       ...(message.nextAttemptAt && { due: Date.parse(message.nextAttemptAt) }), ...(this.kept <= KEPT_CHARACTERS && { message }),
     })
   }

@@ -9,8 +9,8 @@ async function queuePage(id) {
 
   const page = { queue, deadLetterName: "", node: h("div", {}) }
   const onlyRetries = !location.hash.includes("?") && queue.counts.visible === 0 && queue.counts.retrying > 0
-  const messages = new MessagesCard(page, onlyRetries ? { ...filter, state: "inFlight", only: "waiting" } : filter)
-  const charts = new QueueCharts(queue.queue, () => assess())
+  const messages = new MessagesCard(page, onlyRetries ? { ...filter, state: "retrying" } : filter)
+  const charts = new QueueCharts(queue.queue)
   const subscription = subscriptionCard(page, () => assess())
   const health = new QueueHealth(page, messages, (now) => see(now), subscription.resume)
   const schedules = schedulesCard()
@@ -22,7 +22,7 @@ async function queuePage(id) {
   const move = button("Move messages…", () => redrive(page, page.queue))
   const chartsLast = queue.counts.deadLetterSource > 0 || location.hash.includes("?")
   const overview = h("section", { class: "card", "aria-label": "Counts" }, numbers, h("div", { class: "outlook" }, forecast, totals))
-  const sections = h("div", { class: "stack" }, health.node, overview, !chartsLast && charts.node, messages.reasons.node, messages.node,
+  const sections = h("div", { class: "stack" }, health.panel.node, overview, !chartsLast && charts.node, messages.reasons.node, messages.node,
     chartsLast && charts.node, schedules.node,
     h("div", { class: "halves even" }, subscription.node, h("div", { class: "stack" }, settings,
       card("Manage queue", {}, h("div", { class: "row" }, move,
@@ -35,7 +35,7 @@ async function queuePage(id) {
   page.again = () => messages.load()       // after something was done
   const changed = (now) => {
     page.queue = now
-    settings.replaceChildren(settingsCard(page, async () => changed(await get(queueAt(queue.queue)))))
+    settings.replaceChildren(settingsCard(page, async () => see(await get(queueAt(queue.queue)), true)))
   }
 
   show(queue.name, fill(page.node, {}, [
@@ -47,23 +47,23 @@ async function queuePage(id) {
     sections]))
 
   function assess() {
-    const monitored = { ...page.queue, subscription: page.subscription, trend: trendOf(charts.samples, charts.stored["3h"]) }
-    health.show(monitored, charts.isSettled && subscription.isSettled())
+    const monitored = { ...page.queue, subscription: page.subscription }
+    health.show()
     forecast.textContent = forecastText(monitored)
     marks.replaceChildren(archiveBadge(monitored) || "")
-    for (const ignored of settings.querySelectorAll(".ignored")) ignored.hidden = !page.subscription
+    showSettingsNotes(page, settings)
   }
 
-  function see(now) {
+  function see(now, isEdited = false) {
     const before = page.queue
-    if (now.updatedAt !== before.updatedAt || now.counts.deadLetterSource !== before.counts.deadLetterSource) changed(now)
+    if (isEdited || now.updatedAt !== before.updatedAt || now.counts.deadLetterSource !== before.counts.deadLetterSource) changed(now)
     page.queue = now
     numbers.replaceChildren(tiles(now))
     totals.textContent = totalsText(now.totals)
     move.hidden = now.counts.deadLetterSource > 0
     charts.update(remember(now))
     schedules.update(now.schedules)
-    if (!now.counts.retrying !== !before.counts.retrying) messages.drawEmptyState()
+    messages.drawCounts()
     assess()
     health.investigate().then(assess)
   }
@@ -77,20 +77,18 @@ async function queuePage(id) {
 
 /**
  * When the backlog will be gone.
- * @param {Queue & { trend: Trend }} queue
+ * @param {Queue} queue
  */
 function forecastText(queue) {
-  const { counts: { visible, retrying, deadLetterSource }, trend } = queue
+  const { counts: { visible, inFlight, retrying, deadLetterSource }, backlogChangePerMinute: change } = queue
   if (deadLetterSource) return `Dead letters are deleted ${duration(queue.retentionSeconds)} after they arrive.`
   if (isArchive(queue)) return `An archive keeps each request for ${duration(queue.retentionSeconds)}.`
   if (!visible && !retrying) return "No backlog."
-  if (trend.drain > 0) {
-    const seconds = backlogOf(queue) / trend.drain
-    const when = seconds < 60 ? "less than a minute" : `about ${duration(Math.round(seconds / 60) * 60)}`
-    return `The backlog is shrinking by ${rate(trend.drain)}. At this rate, it will be empty in ${when}.`
-  }
-  if (trend.seconds * 1000 < MIN_TREND_MS) return "Measuring the backlog's trend…"
-  return `The backlog is not shrinking. ${oldestExpiry(queue)}`
+  if (change === undefined) return oldestExpiry(queue)
+  if (change >= 0) return `The backlog is not shrinking. ${oldestExpiry(queue)}`
+  const minutes = (visible + inFlight) / -change
+  const when = minutes < 1 ? "less than a minute" : `about ${duration(Math.round(minutes) * 60)}`
+  return `The backlog is shrinking by ${rate(-change / 60)}. At this rate, it will be empty in ${when}.`
 }
 
 /**
@@ -119,6 +117,16 @@ const totalsText = (t) => (!t ? "" : `Since creation or last purge: ${count(t.se
   + `${count(t.expired)} expired, ${count(t.deadLettered)} dead-lettered`
   + (t.failedAttempts === undefined ? "" : `, ${plural(t.failedAttempts, "failed attempt")}`))
 
+// A warning about both the queue and its subscription comes with each of them. Only the subscription's card shows it.
+
+function showSettingsNotes({ queue, subscription }, settings) {
+  const text = (queue.warning ?? "").split(/(?<=\.) /).filter((sentence) => !subscription?.warning?.includes(sentence)).join(" ")
+  const warning = settings.querySelector(".note")
+  if (warning.textContent !== text) warning.textContent = text
+  warning.hidden = text === ""
+  settings.querySelector(".ignored").hidden = !subscription?.retryPolicy
+}
+
 function settingsCard(page, done) {
   const q = page.queue
   const dead = h("span", {})
@@ -138,14 +146,14 @@ function settingsCard(page, done) {
     fairGroups: true, maxInFlightPerGroup: true,
   }
   return card("Settings", { head: button("Edit settings", () => editQueue(page, done), "plain") },
-    q.warning && note(q.warning, "warn"),
+    note("", "warn"),
     pairs(
       ...SETTINGS.map(([id, label, unit]) => !omitted[id] && [label, id === "maxBacklog" && !q[id] ? "unlimited" : (formats[unit] ?? count)(q[id]),
         declaredMark(q.declared, id)]),
       q.fairGroups && ["Fair groups", q.maxInFlightPerGroup ? `on, at most ${count(q.maxInFlightPerGroup)} running per group` : "on, no limit per group",
         declaredMark(q.declared, "fairGroups")],
       ["Retry delays", h("span", {}, delaysText(q.retryPolicy) ?? "none"), declaredMark(q.declared, "retryPolicy"),
-        h("div", { class: "ignored muted small", hidden: !page.subscription }, "Push deliveries use the subscription's delays instead.")],
+        h("div", { class: "ignored muted small" }, "Push deliveries use the subscription's delays instead.")],
       q.rateLimit && ["Rate limit", rateText(q.rateLimit), declaredMark(q.declared, "rateLimit")],
       ["Dead letters", ...(q.redrivePolicy
         ? ["to ", dead, ` after ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]

@@ -1,7 +1,11 @@
 
 // A queue's charts: its stored history, continued with live samples.
 
-/** @typedef {{ span: number, step: number, text: string }} ChartRange times in milliseconds */
+/**
+ * @typedef {{ span: number, step: number, text: string }} ChartRange times in milliseconds
+ * @typedef {{ at: number, counts: Record<string, number>, totals: Record<string, number> | null }} Sample
+ * @typedef {{ at: number, counts: Record<string, number> }} StoredPoint
+ */
 
 /** @type {Record<string, ChartRange>} */
 const RANGES = {
@@ -13,6 +17,18 @@ const HISTORY_REFRESH_MS = 30000
 
 /** @type {string | null} the user's choice, which also applies to the next queue */
 let chosenRange = null
+
+/**
+ * @param {string} queueId
+ * @param {string} range
+ * @returns {Promise<StoredPoint[]>}
+ */
+async function storedHistory(queueId, range) {
+  /** @type {{ points: ({ at: string } & Record<string, number>)[] }} */
+  const { points } = await get(`${queueAt(queueId)}/history?range=${range}`, { has: "points" })
+  // During an upgrade, the points can come from an older node than the counts.
+  return points.map(({ at, ...counts }) => ({ at: Date.parse(at), counts: withRunning({ retrying: 0, failedAttempts: 0, ...counts }) }))
+}
 
 /**
  * Returns a line through the stored points and the present value. Missing steps interrupt it.
@@ -45,13 +61,9 @@ class QueueCharts {
   failure = ""
   isSupported = true
 
-  /**
-   * @param {string} queueId
-   * @param {() => void} onLoaded
-   */
-  constructor(queueId, onLoaded) {
+  /** @param {string} queueId */
+  constructor(queueId) {
     this.queueId = queueId
-    this.onLoaded = onLoaded
     this.switch = radioSwitch("Chart range", Object.entries(RANGES).map(([name, { text }]) => [name, text]), this.range, (name) => {
       chosenRange = name
       this.update(this.samples)
@@ -89,11 +101,7 @@ class QueueCharts {
       else this.failure = `The history could not be loaded. ${inWords(error)}`
     }
     this.draw()
-    this.onLoaded()
   }
-
-  // Whether the history has arrived, or will not.
-  get isSettled() { return "3h" in this.stored || !this.isSupported || this.failure !== "" }
 
   draw() {
     const { samples, range } = this

@@ -16,6 +16,26 @@ function purge(page) {
   })
 }
 
+/**
+ * A shorter retention applies to stored messages, so it can need the same confirmation as a purge.
+ * If the user cancels, this throws an error for the field of the settings dialog, which stays open.
+ * @param {string} name of the queue or subscription
+ * @param {{ counts: Counts }} current
+ * @param {string} fieldName
+ * @param {number} seconds the new retention
+ */
+async function confirmRetention(name, { counts: { oldestMessageAgeSeconds: age } }, fieldName, seconds) {
+  if (age < seconds) return
+  let isConfirmed = false
+  const { dialog } = confirmByName({
+    title: `Shorten the retention of ${name}?`, name, action: "Shorten retention",
+    warning: `All messages older than ${duration(seconds)} expire immediately. The oldest is ${duration(age)} old. This cannot be undone.`,
+    submit() { isConfirmed = true },
+  })
+  await new Promise((resolve) => { dialog.addEventListener("close", resolve) })
+  if (!isConfirmed) throw new Refused(400, "invalid_argument", "Nothing was saved. To keep the messages, enter a longer retention.", { field: fieldName })
+}
+
 // A call moves up to 1,000. It ends when what was there at the beginning is moved:
 // what fails again comes back, and would be moved for ever.
 // queue is the page's own or its dead-letter queue. Live messages move only to a named destination.

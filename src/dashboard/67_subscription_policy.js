@@ -7,9 +7,6 @@
  * @typedef {{ retryPolicy?: RetryPolicy, rateLimit?: RateLimit }} Policies
  */
 
-/** @type {Record<string, number>} */
-const DELAY_UNITS = { d: 86400, h: 3600, m: 60, s: 1 }
-
 /**
  * Unlike duration(), this is exact, so that a form can read it back.
  * @param {number} seconds

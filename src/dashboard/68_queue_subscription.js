@@ -4,7 +4,6 @@
 function subscriptionCard(page, onChange) {
   const box = h("div", {}, card("Subscription", { "aria-busy": "true" }, h("p", { class: "muted" }, "…")))
   let is
-  let isSettled = false
   let drawn = ""
 
   // only what has changed is drawn anew: somebody may have the focus in it
@@ -12,7 +11,6 @@ function subscriptionCard(page, onChange) {
   function draw(now, force) {
     const text = JSON.stringify(now)
     is = page.subscription = now
-    isSettled = true
     onChange()
     if (text === drawn && !force) return
     const inside = box.contains(document.activeElement) ? document.activeElement.textContent : null
@@ -57,12 +55,10 @@ function subscriptionCard(page, onChange) {
   // The page's health depends on it, so it is watched wherever the page is scrolled to.
   watch(page.node, load, (error) => {
     if (error.passing && drawn !== "") return
-    isSettled = true
-    onChange()
     drawn = ""
     box.replaceChildren(card("Subscription", {}, note(inWords(error))))
   })
-  return { node: box, resume: () => turn(is, "resume")(), isSettled: () => isSettled }
+  return { node: box, resume: () => turn(is, "resume")() }
 }
 
 const PAUSE_CAUSES = { request: "A request", pauseOn: "A status in “Pause on”", pauseAfterSeconds: "Failures that lasted for “Pause after”" }
@@ -73,7 +69,7 @@ const existingSecretField = () => field("signingSecret", "Existing signing secre
 
 function described(s) {
   return [
-    s.status.health !== "failing" && lastErrorNote(s.status),       // a present failure is at the top of the page
+    lastErrorNote(s.status),
     s.warning && note(s.warning, "warn"),
     pairs(
       [s.target.kind === "location" ? "Location" : "Endpoint", h("span", { class: "mono" }, s.target.name ?? s.target.url)],

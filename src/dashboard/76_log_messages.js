@@ -145,7 +145,7 @@ function deadLetter(page, m) {
       h("span", {}, "failed ", moment(m.failedAt)), h("span", {}, m.retryCount ? plural(m.retryCount, "retry", "retries") : "no retries")),
     h("p", { class: "note bad again" }, m.errorMessage ? visibleText(m.errorMessage) : "No error message was reported."),
     body(m.text),
-    h("div", { class: "row" }, button("Retry…", () => pushAgain(page, m), "plain"),
+    h("div", { class: "row" }, button("Redrive…", () => pushAgain(page, m), "plain"),
       button("Delete…", () => deleteDead(page, m), "danger plain")))
 }
 
@@ -153,7 +153,7 @@ const messageAt = (m) => `/messages/${inPath(m.partitionId)}/${inPath(m.transact
 
 function pushAgain(page, m) {
   confirmIn({
-    title: "Retry this message?", action: "Retry", kind: "first",
+    title: "Redrive this message?", action: "Redrive", kind: "first",
     inside: h("p", {}, "The message is appended to its partition with a new transaction ID, and every group receives it. Its dead letter is removed. "
                        + "If it failed in several groups, only the newest dead letter is removed."),
     async submit() {

@@ -41,8 +41,7 @@ function spanField(name, label, { value, ...rest }) {
   const is = field(name, label, { type: "number", unit: "seconds", value: value === undefined ? "" : String(secondsOf(value)), ...rest })
   is.span = () => {
     if (is.text === "") return undefined
-    if (!/^\d{1,9}(\.\d{1,9})?$/.test(is.text)) throw new Refused(400, "invalid_argument", "Enter a number of seconds.", { field: name })
-    return `${is.text}s`
+    return `${/^\d{1,9}\.\d{1,9}$/.test(is.text) ? is.text : is.number}s`
   }
   return is
 }
@@ -75,11 +74,12 @@ const labelsField = (labels) => pairsField("labels", "Label", "Up to 64 labels. 
 // The settings of a topic or a subscription in a form. What somebody has changed is sent,
 // and nothing else: others may have changed the rest meanwhile.
 
-function editSettings(what, id, fields, done) {
+function editSettings(what, id, fields, done, confirm) {
   const before = fields.values()
   askIn({
     title: `Settings for ${id}`, action: "Save", inside: fields.nodes,
     async submit() {
+      await confirm?.(fields.values())
       const now = await patchOf(what, id, before, fields.values())
       if (now) done(now)
       say("Settings saved.")

@@ -95,7 +95,7 @@ function subRow(id, sub) {
       sub = is
       tell()
     }
-    status.replaceChildren(...statusBadges(counted))
+    status.replaceChildren(...rowStatus(counted))
     return countsOf(id, counted)
   })
 }

@@ -1,6 +1,8 @@
 
 // A subscription's settings in a form: of a new one, and of one that is there.
 
+const DEFAULT_SUB_RETENTION = "604800s"
+
 async function topicNames() {
   try {
     const { topics = [] } = await pubsub("GET", "/topics?pageSize=100")
@@ -96,7 +98,7 @@ async function subFields(sub) {
     type: "number", unit: "seconds", value: String(sub?.ackDeadlineSeconds ?? 10), hint: "Time before an unacknowledged message is redelivered: 10 to 600.",
   })
   const kept = spanField("messageRetentionDuration", "Retention", {
-    value: sub?.messageRetentionDuration ?? "604800s", hint: "How long a message is kept: 600 to 2,678,400.",
+    value: sub?.messageRetentionDuration ?? DEFAULT_SUB_RETENTION, hint: "How long a message is kept: 600 to 2,678,400.",
   })
   const unused = spanField("expirationPolicy.ttl", "Expires after", {
     value: sub ? sub.expirationPolicy?.ttl : "2678400s", hint: "The subscription is deleted after this much inactivity: at least 86,400. Leave empty to never expire.",

@@ -9,14 +9,16 @@ async function subPage(id) {
 
   const page = { id, sub: null }
   const head = h("div", { class: "head" })
+  const health = new HealthPanel()
   const overview = h("section", { class: "card", "aria-label": "Counts" })
+  const summary = h("div", { class: "stack" }, health.node, overview)
   const charts = h("section", { class: "charts", "aria-label": `Last ${MINUTES} minutes` })
   const settings = h("div", {})
   const delivery = h("div", { class: "delivery" })
   const messages = h("div", {})
   const snapshots = h("div", {})
 
-  page.again = () => watchAgain(overview)
+  page.again = () => watchAgain(summary)
   page.changed = (sub) => {                // only then it is drawn anew: somebody may have the focus in it
     if (JSON.stringify(sub) === JSON.stringify(page.sub)) return
     const before = page.sub
@@ -31,15 +33,19 @@ async function subPage(id) {
   const see = ([sub, counted]) => {
     page.counts = counted.counts
     page.changed(sub)
+    health.show(counted.problems?.length ? counted.problems : [allClear(counted)])
     overview.replaceChildren(...subTiles(counted))
     delivery.replaceChildren(...(counted.pushStatus ? [deliveryCard(counted.pushStatus)] : []))
     const samples = remember(countsOf(id, counted))
     showCharts(charts, [ratesChart(samples), depthChart(samples, SUB_DEPTHS)])
   }
   see(first)
-  show(id, head, h("div", { class: "stack" }, overview, charts,
+  show(id, head, h("div", { class: "stack" }, summary, charts,
     h("div", { class: "halves" }, h("div", {}, delivery, messages), h("div", { class: "stack" }, settings, snapshots))))
-  watch(overview, async () => see(await readLatest(() => page.sub, read)), toldIn(overview, "subscription"))
+  watch(summary, async () => see(await readLatest(() => page.sub, read)), (error) => {
+    if (!error.passing) health.show([])
+    toldIn(overview, "subscription")(error)
+  })
 }
 
 const samePull = (a, b) => [a, b].every(({ pushConfig }) => !pushConfig.pushEndpoint) || [a, b].every(({ pushConfig }) => pushConfig.pushEndpoint)
@@ -90,7 +96,10 @@ function subSettings(page) {
 }
 
 async function editSub(page) {
-  editSettings("subscription", page.id, await subFields(page.sub), page.changed)
+  editSettings("subscription", page.id, await subFields(page.sub), page.changed, async ({ messageRetentionDuration: wanted = DEFAULT_SUB_RETENTION }) => {
+    if (secondsOf(wanted) >= secondsOf(page.sub.messageRetentionDuration)) return
+    await confirmRetention(page.id, await getCounts(page.id), "messageRetentionDuration", secondsOf(wanted))
+  })
 }
 
 // What waits is given up, or comes again: asked for before.

@@ -1,9 +1,9 @@
 
-// The project's gates: their table, and their problems for "Needs attention".
+// The project's gates: their problems, limits and pauses.
 
 /**
  * @typedef {"maxConcurrency" | "maxConcurrencyPerGroup" | "maxWaiting"} GateLimit
- * @typedef {Record<GateLimit, number> & { name: string, state: string, pausedUntil?: string, counts: { running: number, waiting: number } }} Gate
+ * @typedef {Record<GateLimit, number> & { name: string, state: string, pausedUntil?: string, problems?: Problem[], counts: { running: number, waiting: number } }} Gate
  */
 
 /** @type {[GateLimit, string, string][]} field, label and hint */
@@ -43,21 +43,6 @@ async function surveyGates() {
   } catch (error) {
     return /** @type {Refused} */ (error).passing && kinds.get("Gates") ? null : []
   }
-}
-
-/**
- * @param {Gate} gate
- * @returns {Finding}
- */
-function gateFinding({ name, state, pausedUntil, maxWaiting, counts: { waiting } }) {
-  const waiters = `${plural(waiting, "request is", "requests are")} waiting.`
-  const problems = []
-  if (state === "paused") {
-    const end = pausedUntil ? `for another ${duration(Math.max(0, Date.parse(pausedUntil) - Date.now()) / 1000)}` : "until you resume the gate"
-    problems.push({ rank: waiting ? 0 : 1, label: PROBLEM.paused, tone: waiting ? "bad" : "warn", detail: `No request starts ${end}. ${waiters}` })
-  }
-  if (waiting >= maxWaiting) problems.push({ rank: 0, label: "Full", tone: "bad", detail: `${waiters} Further requests get 503.` })
-  return { resource: { name }, problems, isGate: true }
 }
 
 /**
@@ -122,11 +107,11 @@ function gatesTable(refresh) {
     key: (/** @type {Gate} */ gate) => gate.name,
     title: (/** @type {Gate} */ gate) => gate.name,
     put(/** @type {Gate} */ gate, /** @type {HTMLElement[]} */ [state, running, waiting, ...cells]) {
-      const [first, ...others] = gateFinding(gate).problems.map(({ label, tone }) => badge(label, tone))
       const isPaused = gate.state === "paused"
       state.replaceChildren(h("span", { class: "row" },
-        first ?? badge("Active", "ok"),
-        gate.pausedUntil && h("span", { class: "small muted" }, "until ", moment(gate.pausedUntil)), others))
+        gate.problems?.length === 0 ? badge("Active", "ok") : problemBadges(gate.problems),
+        isPaused && !gate.problems && badge("Paused", "warn"),
+        gate.pausedUntil && h("span", { class: "small muted" }, "until ", moment(gate.pausedUntil))))
       putNumber(running, gate.counts.running)
       putNumber(waiting, gate.counts.waiting)
       GATE_LIMITS.forEach(([name], i) => putNumber(cells[i], gate[name], gate[name] ? count(gate[name]) : "no limit"))
@@ -143,7 +128,8 @@ function gatesTable(refresh) {
 }
 
 function gatesPage() {
-  const box = h("div", {}, h("p", { class: "muted", "aria-busy": "true" }, "…"))
+  const health = new HealthPanel()
+  const box = h("div", { class: "stack" }, h("p", { class: "muted", "aria-busy": "true" }, "…"))
   const table = gatesTable(() => load().catch(fail))
   const frame = h("div", { class: "card table gates" }, table.node)
   const none = h("div", { class: "card empty" }, h("h2", {}, "No gates"), h("p", {}, "To create a gate, add queues_gate to nginx.conf."))
@@ -151,10 +137,12 @@ function gatesPage() {
 
   async function load() {
     const mine = ++loads
+    /** @type {{ gates: Gate[] }} */
     const { gates } = await get("/gates", { has: "gates" })
     if (mine !== loads) return
-    table.show(gates)
-    keepChildren(box, [gates.length ? frame : none])
+    table.show(gates.sort(worstFirst))
+    health.show(gates.flatMap(({ name, problems = [] }) => problems.map((problem) => ({ ...problem, title: `${name}: ${problem.title}` }))))
+    keepChildren(box, [health.node, gates.length ? frame : none])
   }
 
   /** @param {Refused} [error] */

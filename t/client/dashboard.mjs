@@ -1,8 +1,8 @@
 // The dashboard in a real Chromium: the stories of t/client/dashboard, one per core (at most four).
-// The last two change or stop Redis, so they run alone. Environment: URL, CHROMIUM, MODULES,
+// The last ones change or stop Redis, so they run alone. Environment: URL, CHROMIUM, MODULES,
 // KEY (may all), LIMITED (may little), READER (may look at logs alone), BACKLOG (the queues_backlog_path),
 // WEBHOOK_SECRET, APP_IS_UP (the inbox's application fails until this file exists),
-// ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
+// ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, REDIS_CLOCK, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
 // of stories, with commas; all where it is missing), WAITING_RETRIES (the size of twoCauses; default: 1100).
 // Lines "ok - what" and "not ok - what" tell how it went.
 
@@ -24,11 +24,11 @@ import { keyboard } from "./dashboard/keyboard.mjs"
 import { late } from "./dashboard/late.mjs"
 import { logs, logsReadable } from "./dashboard/logs.mjs"
 import { moves } from "./dashboard/moves.mjs"
-import { policies, queueRate } from "./dashboard/policies.mjs"
+import { policies, policyWarning, queueRate } from "./dashboard/policies.mjs"
 import { full, manyQueues, noRetryDelay, problems, unreachable } from "./dashboard/problems.mjs"
 import { pushes } from "./dashboard/pushes.mjs"
-import { inFlightLimit, pause, queuePolicy, schedules } from "./dashboard/queue_status.mjs"
-import { allFailed, retriesOnOlderNode, twoCauses, waiting } from "./dashboard/retries.mjs"
+import { pause, queuePolicy, schedules } from "./dashboard/queue_status.mjs"
+import { allFailed, allStates, retriesOnOlderNode, twoCauses, waiting } from "./dashboard/retries.mjs"
 import { kinds, names, prefix, rights } from "./dashboard/rights.mjs"
 import { replay } from "./dashboard/replay.mjs"
 import { sampling } from "./dashboard/sampling.mjs"
@@ -36,8 +36,9 @@ import { sqs } from "./dashboard/sqs.mjs"
 import { staleRefresh } from "./dashboard/stale_refresh.mjs"
 import { targets } from "./dashboard/targets.mjs"
 import { topics, topicsReadable } from "./dashboard/topics.mjs"
-import { attention, binary, expired, selection, triage } from "./dashboard/triage.mjs"
+import { attention, binary, selection, triage } from "./dashboard/triage.mjs"
 import { away, story } from "./dashboard/story.mjs"
+import { fullProject, outages, retention, stoppedWorker } from "./dashboard/verdicts.mjs"
 
 const require = createRequire(`${process.env.MODULES}/package.json`)
 const browser = new Browser(require("playwright-core").chromium, require("axe-core").source)
@@ -45,16 +46,17 @@ const browser = new Browser(require("playwright-core").chromium, require("axe-co
 await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
-  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, queueRate, sampling, sqs, deduplication, jobKeys, readable, triage, selection, binary, attention, expired, vectors, bulk, workers, large, scheduled,
-    twoCauses, waiting, allFailed, retriesOnOlderNode, queuePolicy, pause, inFlightLimit, fairGroups, schedules, replay, backlog, history,
-    problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates, staleRefresh })
+  const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, policyWarning, queueRate, sampling, sqs, deduplication, jobKeys, readable, triage, selection, binary, attention, vectors, bulk, workers, large, scheduled,
+    twoCauses, waiting, allFailed, allStates, retriesOnOlderNode, queuePolicy, pause, fairGroups, schedules, replay, backlog, history,
+    problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates, staleRefresh, outages })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: Math.min(4, availableParallelism()) }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())
   }))
-  // This changes Redis settings, so it runs alone.
-  if (!only || only.includes("diagnostics")) await browser.play("diagnostics", diagnostics)
-  if (!only || only.includes("away")) await browser.play("away", away)
+  // These change Redis's settings, its clock or the diagnostics, so they run alone.
+  for (const [name, play] of Object.entries({ diagnostics, away, fullProject, stoppedWorker, retention })) {
+    if (!only || only.includes(name)) await browser.play(name, play)
+  }
 } finally {
   await browser.stop()
 }

@@ -13,14 +13,14 @@ await browser.play("shop", async (t) => {
   const { queue } = await t.api("GET", "/queues/orders")
 
   for (const [view, options] of VIEWS) {
-    const page = await t.open({ viewport: { width: 1280, height: 1100 }, ...options })
+    const page = await t.open({ viewport: { width: 1280, height: 1300 }, ...options })
     await page.clock.setFixedTime(Number(now))
     await t.visit(page, `#/queues/${queue}`)
     await t.login(page)
     await page.getByText("The backlog is shrinking").waitFor()
     await page.getByText("For example:").waitFor()
     await page.getByRole("link", { name: "Open dead letters" }).waitFor()
-    await page.locator(".message").first().waitFor()
+    await page.getByText("Showing 1–10.", { exact: true }).waitFor()
     if (view === "light") {
       const chart = page.getByRole("slider", { name: "Backlog" })
       await chart.hover({ position: { x: (await chart.boundingBox()).width * 0.6, y: 60 } })

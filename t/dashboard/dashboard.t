@@ -25,7 +25,7 @@ spurt("$dir/secret", "$secret\n");
 # story. So the history is off, and the stories that need one supply its points.
 
 my $p = NgxQueues::Push->new(workers => 2,
-    redis => { config => [qw/--maxmemory 1gb/] },
+    redis => { config => [qw/--maxmemory 1gb/], clock => 1 },
     accept => 'no_aof no_replica_wait few_replicas replica_lag global_keys',
     http => 'client_max_body_size 16m; queues_history off;'
             . ' queues_oidc_issuer https://queues.example.com; queues_oidc_key '
@@ -40,6 +40,9 @@ my $p = NgxQueues::Push->new(workers => 2,
             . " queues_signature hub github secret_file=$dir/secret;"
             . ' queues_queue o/inbox/inbox retention=14d push=app retry=1h;'
             . ' queues_queue o/inbox/archive;'
+            . ' queues_queue o/replay/inbox; queues_queue o/replay/archive;'
+            . ' queues_queue o/outages/inbox; queues_gate o/outages/site;'
+            . ' queues_project_limit o/fullProject memory=1m;'
             . ' queues_gate o/gates/app max_concurrency=8; queues_gate o/gates/model;',
     keys => [sha256_hex($limited)
              . ' limited queues.get,queues.messages.peek o/rights/seen',
@@ -56,6 +59,11 @@ my $p = NgxQueues::Push->new(workers => 2,
               . '     if (-f %%DIR%%/app_is_up) { return 204; } return 502; }'
               . ' location = /gated { queues_wait o/gates/app timeout=5m;'
               . '     proxy_pass http://127.0.0.1:$server_port/dashboard/; }'
+              . ' location = /archived { queues_enqueue o/replay/inbox copy=archive; }'
+              . ' location = /outdated { queues_enqueue o/outages/inbox request verify=hub; }'
+              . ' location = /down { queues_wait o/outages/site;'
+              . '     proxy_pass http://127.0.0.1:$server_port/502; }'
+              . ' location = /502 { return 502; }'
               . ' location = /page { queues_dashboard /proxied; }'
               . ' location /proxied/ { rewrite ^/proxied(/.*) $1 last; }');
 my $s = $p->server;
@@ -74,6 +82,7 @@ my $node = spawn({ out => "$dir/out", env => {
     ENDPOINT_CERTIFICATE => $files->{certificate}, ENDPOINT_KEY => $files->{key},
     REDIS_PID => join(' ', map { $_->pid } $s->redis->primaries),
     REDIS_SOCKET => ($s->redis->primaries)[0]->socket,
+    REDIS_CLOCK => { $s->redis->clock->env }->{CLOCK_OFFSET_FILE},
     HOME => $dir, TMPDIR => $dir,
 } }, 'node', "$NgxQueues::Process::top/t/client/dashboard.mjs");
 

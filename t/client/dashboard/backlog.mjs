@@ -58,8 +58,8 @@ export async function backlog(t) {
   await t.check(small, phone, "dead-letter")
 
   writeFileSync(file, content)
-  await press(small, "Retry")
-  await inDialog(small, "Retry").click()
+  await press(small, "Redrive")
+  await inDialog(small, "Redrive").click()
   await dialog(small).waitFor({ state: "detached" })
   const { messages } = await t.api("POST", "/queues/orders/messages/receive", {})
   t.is(messages.map(({ body }) => body), [`order A-1${PADDING}`], "after its file is restored, a retry delivers the message")

@@ -1,9 +1,9 @@
 // A browser, and what the stories ask of it.
 
 import { createServer } from "node:https"
-import { readFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 
-const { URL: url, CHROMIUM: executablePath, KEY: key, SHOTS: shots } = process.env
+const { URL: url, CHROMIUM: executablePath, KEY: key, SHOTS: shots, ORGANIZATION: organization = "o" } = process.env
 
 export class Browser {
   constructor(chromium, axe) {
@@ -79,7 +79,7 @@ class Stage {
 
   async login(page, { as = key, project = this.project } = {}) {
     await page.getByLabel("API key").fill(as)
-    await page.getByLabel("Organization").fill("o")
+    await page.getByLabel("Organization").fill(organization)
     await page.getByLabel("Project").fill(project)
     await page.getByRole("button", { name: "Log in" }).click()
     await page.getByRole("button", { name: "Log out" }).waitFor()
@@ -117,8 +117,15 @@ class Stage {
     await locator.first().waitFor({ timeout: 1 })
   }
 
+  // Moves Redis's clock for all stories. NgxQueues::Clock has the file's format.
+
+  advance(seconds) {
+    const offset = readFileSync(process.env.REDIS_CLOCK).readBigInt64LE() + BigInt(seconds * 1e6)
+    writeFileSync(process.env.REDIS_CLOCK, BigInt64Array.of(offset), { flag: "r+" })
+  }
+
   api(method, path, body) {
-    return this.ask(method, `/v1/organizations/o/projects/${this.project}${path}`, body)
+    return this.ask(method, `/v1/organizations/${organization}/projects/${this.project}${path}`, body)
   }
 
   queen(method, path, body) {

@@ -22,9 +22,10 @@ export async function peekAll(t, queue, state = "visible") {
 // queuectl is tested with the same vectors.
 
 export async function vectors(t) {
-  const { reasons, search: searches } = JSON.parse(read("../../data/triage.json"))
-  const { reasonKey, messageMatches } = new Function(`${read("../../../src/dashboard/63_message_match.js")}; return { reasonKey, messageMatches }`)()
+  const { reasons, messages, search: searches } = JSON.parse(read("../../data/triage.json"))
+  const { reasonKey, reasonGroup, messageMatches } = new Function(`${read("../../../src/dashboard/63_message_match.js")}; return { reasonKey, reasonGroup, messageMatches }`)()
   for (const [reason, key] of reasons) t.is(reasonKey(reason), key, `the group of ${JSON.stringify(reason)}`)
+  for (const { name, message, group } of messages) t.is(reasonGroup(message), group, `the group of ${name}`)
   for (const { name, message, found, missed } of searches) {
     t.is([...found, ...missed].filter((text) => messageMatches(message, text)), found, `search: ${name}`)
   }
@@ -56,12 +57,12 @@ async function findAndShare(t, page, boundary) {
   await t.visit(page, "#/queues/jobs")
   await page.getByText(/The dead-letter queue jobs-dead has 370 messages\.\s*The oldest expires in (2 h|1 h 5\d min)\./).waitFor()
   await search(page, "Müller")
-  await page.getByText("No message in this state matches").waitFor()
+  await page.getByText("No message in this queue matches").waitFor()
   await checkViews(t, page, "source")
   await page.getByRole("link", { name: "Look for it in the dead letters" }).click()
   await page.getByText("Searched 370 of 370 messages: 1 match.").waitFor()
   await page.getByText("Dead letters are deleted 2 h after they arrive.").waitFor()
-  await page.getByText(/370 messages waiting\. The oldest expires in (2 h|1 h 5\d min)\./).waitFor()
+  await page.getByText(/370 messages waiting\. The oldest expires in (2 hours|11\d minutes)\./).waitFor()
   await page.locator(".failure").waitFor()
   const [failed, expires] = await page.locator(".failure time").evaluateAll((times) => times.map((time) => Date.parse(time.dateTime)))
   t.is(expires - failed, 7200_000, "a dead letter shows when it expires")
@@ -104,9 +105,9 @@ export async function bulk(t) {
 
   const held = []
   await page.route(/redrive$/, (route) => held.push(route), { times: 1 })
-  await press(page, "Retry all matches…")
-  await dialog(page).getByRole("heading", { name: "Retry 249 messages?" }).waitFor()
-  await inDialog(page, "Retry").click()
+  await press(page, "Redrive all matches…")
+  await dialog(page).getByRole("heading", { name: "Redrive 249 messages?" }).waitFor()
+  await inDialog(page, "Redrive").click()
   await eventually(() => held.length)
   await inDialog(page, "Stop").click()
   await held[0].continue()
@@ -115,13 +116,13 @@ export async function bulk(t) {
   t.is(await visible(t, "jobs"), 100, "Stop ends the action after the current batch")
 
   await page.route(/redrive$/, (route) => route.abort(), { times: 1 })
-  await inDialog(page, "Retry").click()
+  await inDialog(page, "Redrive").click()
   await dialog(page).getByText("100 messages moved. 100 may have been moved: the request failed. 49 left.").waitFor()
   await dialog(page).getByText("The server cannot be reached.").waitFor()
   await checkViews(t, page, "interrupted")
   const gone = (await peekAll(t, "jobs-dead")).find(({ body }) => body === "new-248")
   await t.api("DELETE", `/queues/jobs-dead/messages/${gone.messageId}`)
-  await inDialog(page, "Retry").click()
+  await inDialog(page, "Redrive").click()
   t.is(await t.said(page, /moved/), "248 messages moved. 1 no longer in this queue.", "the action continues, and accounts for every message")
   t.is((await peekAll(t, "jobs")).map(({ body }) => body), range("new", 248), "a FIFO group keeps its order, although the list is newest first")
 
@@ -132,7 +133,7 @@ export async function bulk(t) {
   await t.visit(page, "#/queues/jobs-dead?search=old&project=o/other")
   await page.getByText("This link is for the project o/other.").waitFor()
   await t.visit(page, "#/queues/jobs-dead")
-  await press(page.getByRole("row", { name: /no database/ }), "Delete all…")
+  await press(page.getByRole("row", { name: /no database/ }), "Delete…")
   await inDialog(page, "Delete").click()
   t.is(await t.said(page, /deleted/), "120 messages deleted.", "a group is deleted")
   t.is((await peekAll(t, "jobs-dead")).map(({ body }) => body), ['{"name":"M\\u00fcller"}'], "and no other message")
@@ -194,7 +195,7 @@ export async function large(t) {
 
   // Oversized pages reach the limit in two requests.
   const sentAt = new Date().toISOString()
-  await page.route(/messages\?/, (route) => {
+  await page.route(/messages\?.*state=visible/, (route) => {
     const first = Number(new URL(route.request().url()).searchParams.get("pageToken"))
     const messages = range(first, first < 2 ? 10000 : 1).map((id) => ({ messageId: id, sentAt, body: "hit" }))
     return route.fulfill({ json: { messages, nextPageToken: first < 2 ? String(first + 1) : null } })

@@ -28,7 +28,7 @@ export async function gates(t) {
   const response = fetch(`${process.env.URL}/gated`)
   await eventually(async () => (await gate()).counts.waiting === 1)
   await page.getByRole("link", { name: "Queues", exact: true }).last().click()
-  const problem = within(page, "Needs attention").getByRole("row", { name: /Paused No request starts for another .* 1 request is waiting/ })
+  const problem = within(page, "Needs attention").getByRole("row", { name: `Paused ${(await gate()).problems[0].message}` })
   await problem.waitFor()
   await t.shot(page, "attention")
   await problem.getByRole("link", { name: "app" }).click()

@@ -1,4 +1,4 @@
-// Charts of the stored history, and the forecast. The history's responses are fixtures, so that no minutes need to pass.
+// Charts of the stored history, and the forecast. The history and the backlog's change are fixtures, so that no minutes need to pass.
 
 import { VIEWS, eventually, within } from "./browser.mjs"
 
@@ -52,6 +52,8 @@ export async function history(t) {
   const page = await t.open({ ...VIEWS[2][1], timezoneId: "Asia/Tokyo" })
   let respond = (range) => ({ json: range === "3h" ? fixture(60, [5, 6]) : fixture(3600, [3, 7]) })
   await page.route(HISTORY, (route) => route.fulfill(respond(new URL(route.request().url()).searchParams.get("range"))))
+  let backlogChangePerMinute = -6
+  await page.route(`**/queues/${queue}`, async (route) => route.fulfill({ json: { ...await t.api("GET", "/queues/jobs"), backlogChangePerMinute } }))
   await t.visit(page, `#/queues/${queue}`)
   const start = NOON
   await page.clock.setFixedTime(start + 30000)
@@ -74,15 +76,14 @@ export async function history(t) {
   await within(page, "Charts").getByText("7 days", { exact: true }).click()
   await eventually(async () => await segments(backlogChart(page, "7 days")) === 3)
 
+  backlogChangePerMinute = 1
   await page.clock.setFixedTime(start + 50000)
   await t.api("POST", "/queues/jobs/messages", { messages: [{ body: "more" }] })
   await t.until(page, page.getByRole("img", { name: "Backlog, last 7 days; now visible 61," }))
   t.ok((await forecast.textContent()).startsWith("The backlog is not shrinking."), "it continues live, and a growing backlog has no forecast")
 
-  const { messages } = await t.api("POST", "/queues/jobs/messages/receive", { maxMessages: 10 })
-  await t.ask("POST", "/v1/receipts/ack", { receiptHandles: messages.map((message) => message.receiptHandle) })
-  await page.clock.setFixedTime(start + 60000)
-  await t.until(page, forecast.getByText("shrinking by 0.3/s. At this rate, it will be empty in about 3 min."))
+  backlogChangePerMinute = undefined
+  await t.until(page, forecast.getByText(/^The oldest expires in/))
 
   respond = () => ({ json: { stepSeconds: 60, points: [] } })
   await page.reload()

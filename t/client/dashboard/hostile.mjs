@@ -83,7 +83,7 @@ export async function reading(t) {
   const [sent] = (await t.api("GET", "/queues/hostile/messages?state=delayed")).messages
   t.is(sent.body, ' {"a" : 1.0}\n<b>\u{1f600}', "sent as it was typed")
   t.is(Object.entries(sent.attributes).join(), "__proto__,p,x,1", "with any attributes")
-  await page.getByText("Delayed", { exact: true }).nth(1).click()
+  await page.getByText("Delayed (1)").click()
   await texts.getByText("<b>").waitFor()
 
   // a wrong route, and one to nothing

@@ -68,7 +68,7 @@ async function changeDeclared(t, page) {
   await press(dialog(page), "Save")
   t.is(await t.said(page, /saved/), "Subscription saved. Changes apply from the next delivery.", "a lasting change gets no warning")
   for (const name of ["Delete…", "Delete queue…"]) {
-    await press(page, name)
+    await page.locator(".halves").getByRole("button", { name }).click()
     await dialog(page).getByText("so nginx creates it again").waitFor()
     await cancel()
   }
@@ -82,19 +82,11 @@ export async function inbox(t) {
     await sendWebhook("/webhooks/github", JSON.stringify({ action: "opened", number: i, text: "lorem ipsum ".repeat(200) }), { "X-GitHub-Event": "issues" })
   }
 
-  // The archive's copies are aged, which must not make them a problem.
-  const page = await t.open({ viewport: DESKTOP })
-  await page.route(/view=full/, async (route) => {
-    const json = await t.api("GET", "/queues?view=full")
-    json.queues.find(({ name }) => name === "archive").counts.oldestMessageAgeSeconds += 3600
-    await route.fulfill({ json })
-  })
-  await t.visit(page)
-  await t.login(page)
+  const page = await t.inside("", { viewport: DESKTOP })
   const problems = within(page, "Needs attention")
   await problems.getByRole("row", { name: "inbox Deliveries are failing" }).waitFor()
   await page.getByRole("rowheader", { name: /^archive ?Archive$/ }).waitFor()
-  t.is(await problems.getByRole("rowheader").allTextContents(), ["inbox"], "an archive is no old backlog")
+  t.is(await problems.getByRole("rowheader").allTextContents(), ["inbox"], "only the inbox needs attention")
 
   // The circuit breaker holds messages back until a run-now resets it.
   await eventually(async () => {
@@ -104,7 +96,7 @@ export async function inbox(t) {
     return retrying === 10
   })
   await problems.getByRole("link", { name: "inbox" }).click()
-  await within(page, "Health").getByText("Check that the application is running").waitFor()
+  await within(page, "Health").getByText("Check the application behind").waitFor()
   await readRequests(t, page)
 
   const health = within(page, "Health")
@@ -115,7 +107,7 @@ export async function inbox(t) {
   await press(health, "Resume deliveries")
 
   writeFileSync(process.env.APP_IS_UP, "")
-  await press(page, "Retry now…")
+  await press(within(page, "Health"), "Run all now…")
   await inDialog(page, "Run now").click()
   await t.until(page, within(page, "Health").getByText("Healthy"))
   await t.until(page, page.getByText("10 sent, 10 acknowledged"))

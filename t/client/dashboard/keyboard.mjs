@@ -64,9 +64,10 @@ export async function keyboard(t) {
   await page.locator("pre.text", { hasText: "typed" }).waitFor()
   t.is(await focusIn(page, "Send message"), "Send message", "the focus is back where it was")
 
-  await tabTo("Visible")
+  await page.getByText("Visible (1)").waitFor()
+  await tabTo("Visible (1)")
   await key("ArrowRight")
-  await page.getByText("No messages in flight").waitFor()
+  await page.getByText("No running messages").waitFor()
   t.ok(true, "the states are turned by arrows")
 
   await tabTo("Purge…")

@@ -70,9 +70,9 @@ export async function logs(t) {
   await dead.getByText("the card <b>was</b> declined \\u202e").waitFor()
   t.ok(await dead.getByText("consumer: billing").isVisible(), "a dead letter, whose it is and why")
   await t.shot(page, "page")
-  await dead.getByRole("button", { name: "Retry…" }).click()
+  await dead.getByRole("button", { name: "Redrive…" }).click()
   t.is(await page.evaluate(() => document.activeElement.textContent), "Cancel", "a question has the focus at the careful answer")
-  await inDialog(page, "Retry").click()
+  await inDialog(page, "Redrive").click()
   await t.said(page, /Message requeued/)
   await dead.getByText("No dead letters.").waitFor()
   t.is((await t.queen("GET", "/resources/queues/shop.orders?limit=1")).totals.total, 16, "it is pushed again, and no dead letter any more")
@@ -300,7 +300,7 @@ export async function logsReadable(t) {
 
     for (const [where, name, what] of [
       [group, "Seek…", "seek"], [group, "Partitions", "partitions"], [group, "Delete…", "forget"], [page, "Push a message", "push"],
-      [page, "Edit options", "options"], [page, "Purge…", "purge"], [page, "Retry…", "again"],
+      [page, "Edit options", "options"], [page, "Purge…", "purge"], [page, "Redrive…", "again"],
     ]) {
       await where.getByRole("button", { name }).first().click()
       await dialog(page).waitFor()

@@ -58,6 +58,14 @@ export async function policies(t) {
   t.is(await input("Standard Webhooks secret").inputValue(), existing, "a rotation imports a secret")
 }
 
+export async function policyWarning(t) {
+  await t.api("POST", "/queues", { name: "pushed", retentionSeconds: 60, retryPolicy: { delaysSeconds: [3600] } })
+  await t.api("POST", "/subscriptions", { queueId: "pushed", target: { name: "jobs" } })
+  const page = await t.inside("#/queues/pushed")
+  await within(page, "Subscription").getByText("Active").waitFor()
+  t.is((await page.locator("main").innerText()).match(/Push deliveries \w+|The retries take/g), ["Push deliveries ignore", "The retries take"], "each warning is shown once")
+}
+
 export async function queueRate(t) {
   await t.api("POST", "/queues", { name: "metered" })
   await t.api("POST", "/queues/metered/messages", { messages: [{ body: "first" }, { body: "held back" }] })

@@ -22,16 +22,16 @@ export async function inEveryView(t, page, what, check, { axe = true } = {}) {
   }
 }
 
-const send = (t, queue, length) =>
+export const send = (t, queue, length) =>
   t.api("POST", `/queues/${queue}/messages`, { messages: Array.from({ length }, (_, i) => ({ body: `{"order": "A-${1000 + i}"}` })) })
 
-async function settle(t, queue, action, entry) {
+export async function settle(t, queue, action, entry) {
   const { messages } = await t.api("POST", `/queues/${queue}/messages/receive`, { maxMessages: 10 })
   const handles = messages.map(({ receiptHandle }) => receiptHandle)
   await t.ask("POST", `/v1/receipts/${action}`, entry ? { entries: handles.map((receiptHandle) => ({ receiptHandle, ...entry })) } : { receiptHandles: handles })
 }
 
-const fail = (t, queue) => settle(t, queue, "visibility", { visibilityTimeoutSeconds: 0, reason: "card declined" })
+export const fail = (t, queue) => settle(t, queue, "visibility", { visibilityTimeoutSeconds: 0, reason: "card declined" })
 
 async function createProblems(t) {
   const create = async (name, settings) => {
@@ -46,8 +46,10 @@ async function createProblems(t) {
   await t.api("POST", "/queues", { name: "orders-dead" })
   await create("orders", { redrivePolicy: { deadLetterQueueId: "orders-dead", maxReceiveCount: 3 } })
   await settle(t, "orders", "dead-letter", { reason: "unknown product" })
-  await send(t, "orders", 10)
-  await settle(t, "orders", "ack")
+  for (let i = 0; i < 4; i++) {
+    await send(t, "orders", 10)
+    await settle(t, "orders", "ack")
+  }
   await send(t, "orders", 4)
   await create("videos")
   await create("webhooks")
@@ -56,17 +58,15 @@ async function createProblems(t) {
   await eventually(async () => (await t.api("GET", `/subscriptions/${subscription}`)).status.health === "failing")
 }
 
-// No minutes can pass here, so the responses say that the backlog of videos has grown by 2 messages a minute.
+// A later version can report a code that this dashboard does not know.
 
-async function growVideos(t, page) {
+const UNKNOWN = { code: "constructor", title: "<b>Overheated", severity: "warning", rank: 1e6, message: "<b>Too hot.", advice: "<b>Cool it." }
+
+async function addUnknownProblem(t, page) {
   const { queue } = await t.api("GET", "/queues/videos")
-  await page.route("**/history?*", (route) => route.fulfill({ json: { points: [] } }))
-  await page.route(`**/${queue}/history?*`, (route) => route.fulfill({ json: { points: [4, 3, 2, 1].map((age) => ({
-    at: new Date(Date.now() - age * 60000).toISOString(), sent: 2, acknowledged: 0, deadLettered: 0, visible: 10 - 2 * age, inFlight: 0, delayed: 0,
-  })) } }))
   await page.route(new RegExp(`/queues(\\?.*view=full|/videos|/${queue})$`), async (route) => {
     const json = await t.ask("GET", route.request().url().slice(process.env.URL.length))
-    for (const { name, counts } of json.queues ?? [json]) if (name === "videos") counts.oldestMessageAgeSeconds += 300
+    for (const found of json.queues ?? [json]) if (found.name === "videos") found.problems.push(UNKNOWN)
     await route.fulfill({ json })
   })
 }
@@ -74,12 +74,12 @@ async function growVideos(t, page) {
 export async function problems(t) {
   await createProblems(t)
   const page = await t.open()
-  await growVideos(t, page)
+  await addUnknownProblem(t, page)
   await t.visit(page)
   await t.login(page)
 
-  const expected = [["charges", "Jobs are failing"], ["webhooks", "Deliveries are failing"], ["exports", "Paused"],
-    ["orders-dead", "Dead letters"], ["videos", "Backlog is growing"]]
+  const expected = [["webhooks", "Deliveries are failing"], ["charges", "Jobs are failing"], ["exports", "Paused"],
+    ["orders-dead", "Dead letters"], ["videos", UNKNOWN.title]]
   const rows = within(page, "Needs attention").locator("tbody tr")
   await rows.first().waitFor()
   // A refresh replaces the badges, so their cells are measured.
@@ -111,37 +111,23 @@ export async function problems(t) {
 }
 
 export async function noRetryDelay(t) {
-  for (const name of ["jobs", "new"]) await t.api("POST", "/queues", { name })
+  await t.api("POST", "/queues", { name: "jobs" })
   await send(t, "jobs", 10)
-  await settle(t, "jobs", "ack")
-  await send(t, "new", 2)
-  await fail(t, "new")
+  await fail(t, "jobs")
 
   const page = await t.inside()
   const attention = within(page, "Needs attention")
-  await attention.getByRole("row", { name: "new Jobs are failing 2 attempts failed, and none succeeded." }).waitFor()
-  await send(t, "jobs", 10)
-  await fail(t, "jobs")
-  await t.until(page, attention.getByRole("row", { name: "jobs Jobs are failing 10 of the last 10 attempts failed." }))
   await attention.getByRole("link", { name: "jobs" }).click()
   const health = within(page, "Health")
   await t.until(page, health.getByText("worker: card declined"))
   t.is([await health.getByRole("heading").allTextContents(), await page.locator(".message .result").first().textContent()],
     [["Jobs are failing"], "worker card declined"], "jobs that fail without a retry delay are named")
+  await press(health, "Show failure reasons")
+  await page.locator("h2:focus", { hasText: "Failure reasons" }).waitFor()
+  t.is(await within(page, "Failure reasons").getByRole("button").allTextContents(), ["worker: card declined", "Delete…"], "they are grouped, and can only be deleted")
   await t.shot(page, "page")
   await settle(t, "jobs", "ack")
   await t.until(page, health.getByText("Healthy"))
-
-  // A page that opens later has only the stored history.
-  await send(t, "jobs", 10)
-  await page.route(/\/history\?/, (route) => route.fulfill({ json: { points: [{
-    at: new Date(Date.now() - 30000).toISOString(), sent: 10, acknowledged: 27, deadLettered: 0, failedAttempts: 3, visible: 10, inFlight: 0, delayed: 0,
-  }] } }))
-  await page.reload()
-  await health.getByText("3 of the last 30 attempts failed.").waitFor()
-  await t.visit(page, "#/")
-  await page.reload()
-  await page.getByRole("rowheader", { name: /jobs ?Jobs are failing/ }).waitFor()
 }
 
 export async function unreachable(t) {
@@ -159,9 +145,9 @@ export async function unreachable(t) {
   await links.first().waitFor()
   t.is(await links.allTextContents(), ["hooks"], "an outage does not link to an empty dead-letter queue")
   await links.first().click()
-  await press(page, "Retry now…")
+  await press(within(page, "Health"), "Run all now…")
   await inDialog(page, "Run now").click()
-  t.is(await t.said(page, /nginx|due/), "nginx now tries the visible messages without waiting.", "Retry now does not report that it did nothing")
+  t.is(await t.said(page, /nginx|due/), "nginx now tries the visible messages without waiting.", "Run now does not report that it did nothing")
 }
 
 export async function full(t) {

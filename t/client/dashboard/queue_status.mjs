@@ -1,4 +1,4 @@
-// A queue's retry policy, pause, in-flight limit and schedules.
+// A queue's retry policy, pause and schedules.
 
 import { dialog, inDialog, submitRejected, within } from "./browser.mjs"
 import { press } from "./triage.mjs"
@@ -54,32 +54,6 @@ export async function pause(t) {
   await press(page, "Resume queue")
   await notice.waitFor({ state: "detached" })
   t.is(await state(), "active", "and resumed")
-}
-
-export async function inFlightLimit(t) {
-  const counts = {
-    "fifo-below": { inFlight: 19999 }, "fifo-full": { inFlight: 20000 }, "fifo-older-node": { inFlight: 20000, retrying: undefined },
-    "standard-below": { inFlight: 119999 }, "standard-full": { inFlight: 120000 }, "standard-retrying": { inFlight: 120000, retrying: 1 },
-    "standard-too-many-retries": { inFlight: 1120000, retrying: 1120000 },
-  }
-  for (const name of Object.keys(counts)) await t.api("POST", "/queues", { name, kind: name.split("-")[0] })
-  const page = await t.open()
-
-  // Filling the queues would take too long, so their counts are edited.
-  await page.route(/\/queues(\?.*view=full|\/[\w-]+)$/, async (route) => {
-    const json = await t.ask("GET", route.request().url().slice(process.env.URL.length))
-    for (const queue of json.queues ?? [json]) Object.assign(queue.counts, counts[queue.name])
-    await route.fulfill({ json })
-  })
-  await t.visit(page)
-  await t.login(page)
-  const links = within(page, "Needs attention").getByRole("row", { name: "In-flight limit" }).getByRole("rowheader").getByRole("link")
-  await links.first().waitFor()
-  t.is(await links.allTextContents(), ["fifo-full", "fifo-older-node", "standard-full", "standard-too-many-retries"],
-    "a queue at its kind's in-flight limit needs attention")
-  await page.getByRole("rowheader", { name: /standard-full ?In-flight limit/ }).waitFor()
-  await links.first().click()
-  await within(page, "Health").getByText("until fewer than 20,000 are running.").waitFor()
 }
 
 // dashboard.t declares the queue and its schedules.

@@ -1,10 +1,9 @@
-// Replaying an archive's messages by search, time or selection.
+// Replaying an archive's messages by search, time or selection. dashboard.t declares the queues.
 
 import { dialog, inDialog, submitRejected, VIEWS } from "./browser.mjs"
 import { press, search, visible } from "./triage.mjs"
 
 export async function replay(t) {
-  for (const name of ["inbox", "archive"]) await t.api("POST", "/queues", { name })
   for (const type of ["invoice.paid", "invoice.paid", "customer.created", "customer.deleted"]) {
     await t.api("POST", "/queues/archive/messages", { body: JSON.stringify({ type }) })
   }

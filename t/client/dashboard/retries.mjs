@@ -65,19 +65,19 @@ export async function twoCauses(t) {
 
   const page = await t.inside("#/queues/jobs")
   page.setDefaultTimeout(240000)
-  await choose(page, "In flight")
-  await page.getByText(`Retrying (${WAITING.toLocaleString("en")})`).waitFor()
+  await choose(page, `Retrying (${WAITING.toLocaleString("en")})`)
+  await page.getByText("Showing 1–10.", { exact: true }).waitFor()
   const reasons = within(page, "Failure reasons")
   t.is([await reasons.getByRole("rowheader").allTextContents(), await reasons.locator("[data-label=Messages]").allTextContents()],
     [["worker: card declined", "worker: mailbox * is full"], [charges.length.toLocaleString("en"), "250"]], "both causes are shown")
 
   const ran = await failDuringRuns(t, page, bounced)
-  await press(reasons.getByRole("row", { name: /mailbox/ }), "Run all now…")
+  await press(reasons.getByRole("row", { name: /mailbox/ }), "Run now…")
   t.is(await confirmRun(t, page, "Run 250 messages now?"), "250 messages made due.", "one cause is run")
   t.is(ran.sort(), mails.sort(), "each of its jobs runs once, although it fails again, and no other job runs")
 
   ran.length = 0
-  await press(page, "Run all waiting retries now…")
+  await press(within(page, "Messages"), "Run all now…")
   await confirmRun(t, page, "Run all waiting retries of jobs now?")
   t.is(ran.sort(), [...charges, ...mails].sort(), "all waiting retries run once, although they fail again")
   await t.api("POST", "/queues/jobs/purge", {})
@@ -96,8 +96,8 @@ export async function allFailed(t) {
   await messages.getByText("No visible messages.").waitFor()
   await send(t, range("charge", 300))
   await work(t, (body) => `card ${body} declined`)
-  await t.until(page, page.getByText("300 messages are waiting for a retry."))
-  t.is(await messages.locator(".empty p").allTextContents(), ["No messages are visible, but some are waiting for a retry.", "Show failure reasons"],
+  await t.until(page, messages.getByText("Retrying (300)"))
+  t.is(await messages.locator(".empty p").allTextContents(), ["No visible messages.", "Other messages are under Retrying."],
     "an open page stops looking empty when all jobs have failed")
 
   await send(t, range("slow", 2))
@@ -124,7 +124,7 @@ export async function allFailed(t) {
   await page.locator("h2:focus", { hasText: "Failure reasons" }).waitFor()
 
   await t.visit(page, "#/")
-  const problem = within(page, "Needs attention").getByRole("row", { name: "jobs Jobs are failing 300 messages are waiting for a retry." })
+  const problem = within(page, "Needs attention").getByRole("row", { name: "jobs Jobs are failing" })
   await leadsToReasons(problem.getByRole("link", { name: "Show failure reasons" }), "Needs attention")
 
   await t.visit(page, "#/")
@@ -147,7 +147,7 @@ export async function retriesOnOlderNode(t) {
   const page = await t.open()
   await page.route(/\/queues(\?.*view=full|\/[\w-]+)$/, async (route) => {
     const json = await t.ask("GET", route.request().url().slice(process.env.URL.length))
-    await route.fulfill({ body: JSON.stringify(json, (name, value) => (["retrying", "failedAttempts"].includes(name) ? undefined : value)) })
+    await route.fulfill({ body: JSON.stringify(json, (name, value) => (["retrying", "running", "problems", "failedAttempts"].includes(name) ? undefined : value)) })
   })
   await t.visit(page)
   await t.login(page)
@@ -155,10 +155,52 @@ export async function retriesOnOlderNode(t) {
   const counts = ["Visible 0", "In flight 3", "Delayed 0"]
   await listedRow(page).locator(".spark").waitFor()
   t.is(await cellTexts(listedRow(page)), counts, "the list shows the messages in flight")
+  await page.getByText("Not checked: 1 resource.").waitFor()
+  t.is([await listedRow(page).locator(".badge").allTextContents(), await page.getByText("Nothing needs attention").isVisible()], [["Not checked"], false],
+    "it does not call the project healthy")
   await listedRow(page).getByRole("link").click()
   await page.getByRole("img", { name: "now visible 0, in flight 3, delayed 0" }).waitFor()
   t.is(await tileTexts(page), counts, "so does the queue's page")
   t.is((await page.locator("main").innerText()).match(/failed attempt|retrying|NaN|undefined/gi), null, "it claims nothing about failures")
+  t.is(await within(page, "Health").getByRole("heading").allTextContents(), ["Not checked"], "or about its health")
+  await press(page, "Pause queue")
+  await press(page, "Resume queue")
+  await t.said(page, /resumed/)
+
+  await send(t, ["slow"])
+  await work(t)
+  await page.route(/messages\?.*state=running/, (route) => route.fulfill({ status: 400, json: { error: "invalid_argument", message: "No such state." } }))
+  await t.visit(page, "#/queues/jobs?state=running")
+  await page.getByText("Showing 1–1.").waitFor()
+  t.is(await previews(page).allTextContents(), ["slow"], "running messages are found without state=running")
+}
+
+export async function allStates(t) {
+  await t.api("POST", "/queues", { name: "jobs" })
+  await t.api("POST", "/queues/jobs/messages", { body: "order-delayed", delaySeconds: HOUR })
+  const page = await t.inside("#/queues/jobs")
+  const messages = within(page, "Messages")
+  await messages.getByRole("link", { name: "Delayed" }).click()
+  await previews(page).getByText("order-delayed").waitFor()
+
+  await send(t, ["order-retrying"])
+  await work(t, () => "card declined", 2 * HOUR)
+  await send(t, ["order-running"])
+  await work(t)
+  await send(t, ["order-visible", "other"])
+  await search(page, "order-")
+  await page.getByText("Searched 5 of 5 messages: 4 matches.").waitFor()
+  await t.until(page, page.getByText("Visible (2)"))
+  t.is([await page.locator(".states label").allTextContents(), await page.locator(".message .state:visible").allTextContents()],
+    [["All ", "Visible (2)", "Running (1)", "Retrying (1)", "Delayed (1)"], ["Visible", "Running", "Retrying", "Delayed"]], "a search covers all states")
+  t.is(await messages.getByRole("button", { name: /selected|matches/ }).allTextContents(),
+    ["Run all matches now…", "Delete all matches…", "Run selected now", "Delete selected"], "a job queue offers no replay or redrive")
+  await checkViews(t, page, "search")
+  await page.getByLabel("Select page").check()
+  await press(page, "Run selected now")
+  t.is(await confirmRun(t, page, "Run 2 messages now?"), "2 messages made due.", "an action takes only the messages that it applies to")
+  await choose(page, "Running")
+  await page.getByText("Searched 1 of 1 message: 1 match.").waitFor()
 }
 
 export async function waiting(t) {
@@ -175,7 +217,7 @@ export async function waiting(t) {
   const page = await t.inside("#/queues/jobs?state=inFlight&only=waiting")
   const rows = page.locator(".message")
   const listed = await peekAll(t, "jobs", "inFlight")
-  await page.getByText("Retrying (5)").waitFor()
+  await page.getByText("Showing 1–5.").waitFor()
   await press(page, "Open all")
   await rows.locator(".failure").nth(4).waitFor()
   t.is(await rows.locator(".failure time").evaluateAll((times) => times.map((time) => time.dateTime)),
@@ -188,9 +230,10 @@ export async function waiting(t) {
   t.is(await work(t, null, 3 * HOUR), ["print-0"], "one message runs")
   await press(within(page, "Messages"), "Refresh")
   await choose(page, "Running (2)")
+  await page.getByText("Showing 1–2.").waitFor()
   await press(page, "Open all")
   await rows.locator("pre.text").nth(1).waitFor()
-  t.is([(await previews(page).allTextContents()).sort(), await rows.getByText("Traceback").count(), await page.getByRole("button", { name: /^Run/ }).count()],
+  t.is([(await previews(page).allTextContents()).sort(), await rows.getByText("Traceback").count(), await within(page, "Messages").getByRole("button", { name: /^Run/ }).count()],
     [["print-0", "slow"], 1, 0], "running messages keep their last failure, and cannot be run")
 
   // One match starts to run after the search, and another while the confirmation is open.
@@ -198,9 +241,8 @@ export async function waiting(t) {
     await t.api("POST", "/queues/jobs/messages/run-now", { messageIds: [messageId] })
     await work(t, null, 3 * HOUR)
   }
-  await choose(page, "All")
   await search(page, "DECLINED")
-  await page.getByText("Searched 6 of 6 messages: 4 matches.").waitFor()
+  await page.getByText("Searched 7 of 7 messages: 4 matches.").waitFor()
   await start(listed[1])
   await press(page, "Run all matches now…")
   await dialog(page).waitFor()

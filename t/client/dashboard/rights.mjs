@@ -1,6 +1,6 @@
 // A key that may little is told so, in words, where it belongs.
 
-import { denied, dialog, inDialog } from "./browser.mjs"
+import { denied, dialog, inDialog, within } from "./browser.mjs"
 
 export async function rights(t) {
   await t.api("POST", "/queues", { name: "seen" })
@@ -14,6 +14,7 @@ export async function rights(t) {
   await page.getByRole("button", { name: "Open" }).click()
   await page.locator("pre.text", { hasText: "hello" }).waitFor()
   await denied(page, "queues.subscriptions.list").waitFor()
+  await within(page, "Health").getByRole("heading", { name: "Deliveries not checked" }).waitFor()
   t.ok(true, "its queue is shown, and its subscription is not")
   await page.getByRole("button", { name: "Purge…" }).click()
   await dialog(page).getByLabel("Type seen to confirm").fill("seen")

@@ -40,7 +40,7 @@ export async function story(t) {
   await dialog(page).getByLabel("Name", { exact: true }).fill("orders")
   await dialog(page).getByLabel("Visibility timeout").fill("x")
   await inDialog(page, "Create queue").click()
-  await dialog(page).getByText("Enter a whole number.").waitFor()
+  await dialog(page).getByText("Enter whole seconds, or a duration").waitFor()
   await dialog(page).getByLabel("Visibility timeout").fill("1")
   await dialog(page).getByLabel("Dead-letter queue").fill("no-such")
   await inDialog(page, "Create queue").click()
@@ -84,7 +84,7 @@ export async function story(t) {
   await inDialog(page, "Send").click()
   await t.said(page, /Message .* stored/)
   await t.until(page, page.getByText("Failing", { exact: true }))
-  t.ok(await within(page, "Health").getByText("returned 500").isVisible(), "it is seen to fail, and how")
+  t.ok(await t.until(page, within(page, "Health").getByText("returned 500")), "it is seen to fail, and how")
   await t.shot(page, "failing")
 
   // its dead letter
@@ -104,7 +104,7 @@ export async function story(t) {
   // it recovers, and the dead letter goes back
 
   endpoint.status = 200
-  await page.getByRole("button", { name: "Redrive…" }).click()
+  await within(page, "Health").getByRole("button", { name: "Redrive…" }).click()
   await inDialog(page, "Redrive").click()
   await t.said(page, /^1 message moved\.$/)
   await page.getByRole("region", { name: "Settings" }).getByRole("link", { name: "orders", exact: true }).click()

@@ -61,7 +61,7 @@ export async function triage(t) {
 
   const problems = within(page, "Needs attention")
   await problems.getByRole("row", { name: /orders Deliveries are failing .*<b>shop/ }).waitFor()
-  await problems.getByRole("row", { name: /orders-dead Dead letters 10,000 messages/ }).waitFor()
+  await problems.getByRole("row", { name: /orders-dead Dead letters 10,?000 messages/ }).waitFor()
   await page.getByRole("rowheader", { name: /orders ?Deliveries are failing/ }).waitFor()
   await problems.getByRole("link", { name: "orders-dead" }).click()
   await page.getByText("Showing 1–10.", { exact: true }).waitFor()
@@ -71,9 +71,9 @@ export async function triage(t) {
 
   const [wanted, ...others] = endpoint.failed
   const left = others.flat().length
-  await press(reasons.getByRole("row", { name: /customer \* not found/ }), "Retry all…")
-  await dialog(page).getByRole("heading", { name: `Retry ${wanted.length.toLocaleString("en")} messages?` }).waitFor()
-  await inDialog(page, "Retry").click()
+  await press(reasons.getByRole("row", { name: /customer \* not found/ }), "Redrive…")
+  await dialog(page).getByRole("heading", { name: `Redrive ${wanted.length.toLocaleString("en")} messages?` }).waitFor()
+  await inDialog(page, "Redrive").click()
   await dialog(page).waitFor({ state: "detached" })
   await eventually(() => delivered(endpoint).length >= wanted.length)
   t.is(delivered(endpoint).sort(), wanted.sort(), "of 10,000 dead letters, exactly those of one cause are retried")
@@ -100,8 +100,8 @@ export async function triage(t) {
   const text = await page.locator(".message").textContent()
   t.ok(/http 200 .*<b>shop<\/b>/.test(text) && !/que_|never received/.test(text), "the reason is shown as text", text)
   await checkViews(t, page, "found")
-  await press(page, "Retry")
-  await inDialog(page, "Retry").click()
+  await press(page, "Redrive")
+  await inDialog(page, "Redrive").click()
   await eventually(() => endpoint.got.length)
   t.is(delivered(endpoint), [order], "only that order is delivered")
   await within(page, "Counts").scrollIntoViewIfNeeded()
@@ -127,8 +127,8 @@ export async function selection(t) {
   await page.getByLabel("Search messages").fill("")
   for (const i of [1, 3]) await rows.nth(i).getByRole("checkbox").check()
   await t.shot(page, "selected")
-  await press(page, "Retry selected")
-  await inDialog(page, "Retry").click()
+  await press(page, "Redrive selected")
+  await inDialog(page, "Redrive").click()
   await eventually(() => delivered(endpoint).length >= 2)
   t.is(delivered(endpoint).sort(), [seen[1], seen[3]].sort(), "the selected messages are retried")
 
@@ -145,11 +145,11 @@ export async function selection(t) {
   await t.api("DELETE", "/queues/orders")
   await t.api("POST", "/queues", { name: "other", kind: "fifo" })
   await rows.first().locator("summary").click()
-  await press(rows.first(), "Retry")
-  await inDialog(page, "Retry").click()
+  await press(rows.first(), "Redrive")
+  await inDialog(page, "Redrive").click()
   await dialog(page).getByText("1 not moved: no source queue.").waitFor()
   await dialog(page).getByLabel("Destination").fill("other")
-  await inDialog(page, "Retry").click()
+  await inDialog(page, "Redrive").click()
   await dialog(page).waitFor({ state: "detached" })
   t.is(await visible(t, "other"), 1, "a message without a source moves to a destination")
 }
@@ -177,49 +177,23 @@ export async function attention(t) {
   await t.pubsub("PUT", "/subscriptions/billing", { topic: "projects/attention/topics/events", pushConfig: { pushEndpoint: endpoint.url } })
   await t.pubsub("POST", "/topics/events:publish", { messages: [{ data: "eA==" }] })
 
-  // Ages the backlogs by an hour.
-  await page.route(/view=full/, async (route) => {
-    const json = await t.api("GET", "/queues?view=full")
-    for (const { counts } of json.queues) counts.oldestMessageAgeSeconds += 3600
-    await route.fulfill({ json })
-  })
+  await t.api("POST", "/queues/reports/pause", {})
   const problems = within(page, "Needs attention")
   await t.until(page, problems.getByText("no database"))
-  await t.until(page, problems.getByText("Old backlog"))
-  t.is(await problems.getByRole("link").allTextContents(), ["billing", "reports"], "failures come before old backlogs")
+  await t.until(page, problems.getByText("Paused"))
+  t.is(await problems.getByRole("link").allTextContents(), ["billing", "reports"], "failures come before pauses")
   await checkViews(t, page, "problems")
 
   for (const name of "abcde") {
     await t.api("POST", "/queues", { name })
-    await t.api("POST", `/queues/${name}/messages`, { body: "x" })
+    await t.api("POST", `/queues/${name}/pause`, {})
   }
   await t.until(page, page.getByText("Showing 6 of 7."))
+  t.is(await problems.getByRole("link").allTextContents(), ["billing", ..."abcde"], "warnings do not push an error out, and sort by name")
   await press(page, "Show all")
   await problems.getByRole("link").nth(6).waitFor()
   await problems.getByRole("link", { name: "billing" }).click()
   await within(page, "Push delivery").getByText("no database").waitFor()
   await t.shot(page, "push")
   await t.pubsub("DELETE", "/subscriptions/billing")
-}
-
-export async function expired(t) {
-  const daysAgo = { recent: 1, old: 8 }
-  for (const name of Object.keys(daysAgo)) await t.api("POST", "/queues", { name })
-  const page = await t.inside()
-
-  // The shortest retention is a minute, so the response is edited instead.
-  await page.route(/\/queues(\?.*view=full|\/\w+)$/, async (route) => {
-    const json = await t.ask("GET", route.request().url().slice(process.env.URL.length))
-    if (json.totals) json.totals.expired = 3
-    for (const queue of json.queues ?? []) {
-      queue.totals.expired = 3
-      queue.lastExpiredAt = new Date(Date.now() - daysAgo[queue.name] * 86400_000).toISOString()
-    }
-    await route.fulfill({ json })
-  })
-  const problems = within(page, "Needs attention")
-  await t.until(page, problems.getByText("3 messages expired unacknowledged"))
-  t.is(await problems.getByRole("link").allTextContents(), ["recent"], "messages that expired in the last week need attention")
-  await problems.getByRole("link").click()
-  await within(page, "Health").getByRole("heading", { name: "Expired messages" }).waitFor()
 }
