@@ -60,7 +60,7 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     queues/dead_letters queues/deduplication queues/failing_jobs \
     queues/failure_reasons queues/fifo \
     queues/groups queues/import queues/job_costs queues/job_keys queues/max_backlog \
-    queues/pause queues/peek \
+    queues/finished queues/priorities queues/pause queues/peek \
     queues/queues queues/receipts queues/receive queues/receive_ack \
     queues/redrive queues/retries queues/schedule queues/send queues/send_calls \
     queues/starvation queues/visibility queues/waiters \
@@ -85,7 +85,7 @@ endif
 
 CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/receipts queues/waiters queues/wake_ups queues/failed_node \
-    queues/mixed_jobs queues/redrive queen/tx queen/walkthrough \
+    queues/mixed_jobs queues/finished queues/redrive queen/tx queen/walkthrough \
     pubsub/snapshots pubsub/grpc_calls push/location sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
     queues/job_keys queues/groups replies/nodes replies/pull backlog/same_results \

@@ -152,7 +152,8 @@ is(join(' ', map { moved($_, 'pubsub') } qw/sent received acknowledged/), '2 2 2
 
 # who waits
 
-my $w = NgxQueues::Queue->new($s, name => 'waits', project => 'acme/shop');
+my $w = NgxQueues::Queue->new($s, name => 'waits', project => 'acme/shop',
+                              finishedRetentionSeconds => 60);
 my $waits = 'queues_wait_duration_seconds_count{operation="ReceiveMessages"}';
 my $looks = 'queues_request_duration_seconds_count{operation="ReceiveMessages"}';
 my $before = $m->value($looks);

@@ -130,6 +130,19 @@ for my $kind (qw/standard fifo/) {
     call(DELETE => $_) for $dead, ($subscription, $queue) x 2;
 }
 
+my $jobs = "$project/queues/jobs/messages";
+
+call(POST => "$project/queues", { name => 'jobs', priorities => \1, finishedRetentionSeconds => 60 });
+call(POST => $jobs, { body => 'x', priority => 1, key => 'k', ifExists => 'keepUnfinished' });
+
+my $job = call(POST => "$jobs/receive", {})->{messages}[0];
+
+call(POST => '/v1/receipts/visibility',
+     { entries => [{ %$job{receiptHandle}, visibilityTimeoutSeconds => 60, progress => 1 }] });
+call(GET => "$jobs/$job->{messageId}");
+call(POST => '/v1/receipts/reply', { entries => [{ %$job{receiptHandle}, status => 200 }] });
+call(GET => $_) for "$jobs/$job->{messageId}?waitSeconds=1", "$jobs?state=finished";
+
 call(POST => "$project/queues", { name => 'x' x 75 . '.fifo', kind => 'fifo' });
 call(POST => "$project/queues", { name => 'options' });
 call(POST => "$project/queues/options/messages?delaySeconds=1", { body => 'a' });

@@ -3,7 +3,7 @@
 # "make run", and the commands of README.md and the guides against it: queues.md,
 # worker.md, retries.md, dead-letters.md, scheduling.md, keys.md, duplicates.md,
 # tenants.md, ordering.md, webhooks.md, enqueue.md, providers.md, replies.md, gates.md,
-# pubsub.md and queen.md. Only ports change.
+# results.md, pubsub.md and queen.md. Only ports change.
 # t/docs/guides_sqs.t has the SQS guide.
 
 use strict;

@@ -202,7 +202,7 @@ sub count {
 
     splice @all, 0, 9 + 3 * $all[8];
 
-    while (my @row = splice @all, 0, 22) {
+    while (my @row = splice @all, 0, 23) {
         splice @all, 0, 7 * $row[-1];       # the problems
 
         my $name = $row[0] =~ s/^gcp\.sub\.//r;

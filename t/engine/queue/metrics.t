@@ -38,7 +38,7 @@ sub page {
 
     splice @rest, 0, 3 * $largest;
 
-    while (my @row = splice @rest, 0, 22) {
+    while (my @row = splice @rest, 0, 23) {
         splice @rest, 0, 7 * $row[-1];      # the problems
         push @{ $page{names} }, $row[0];
         $page{of}{ $row[0] } = {

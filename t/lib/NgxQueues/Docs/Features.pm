@@ -20,7 +20,7 @@ my @followed = (
     'README.md',
     (map { "docs/guides/$_.md" } qw/queues webhooks enqueue providers/),
     map { "docs/jobs/$_.md" }
-        qw/worker retries dead-letters scheduling keys duplicates tenants ordering/,
+        qw/worker retries dead-letters scheduling keys duplicates tenants ordering results/,
 );
 
 my @elsewhere = (

@@ -165,7 +165,7 @@ sub jobs {
             qw/retries dead-letters scheduling duplicates tenants ordering/;
     my @messages = map { @{ $_->{messages} // [] } } @responses;
 
-    $self->after_quickstart(blocks('docs/jobs/keys.md'));
+    $self->after_quickstart(blocks("docs/jobs/$_.md")) for qw/keys results/;
 
     my $receive_counts = sub {
         join ' ', map { $_->{receiveCount} } grep { ($_->{body} // '') eq $_[0] } @messages;
