@@ -22,6 +22,7 @@ const eyes = new IntersectionObserver((entries) => {
 // run() asks and shows; what it throws is told to failed(). If it takes many requests,
 // it returns { intervals } to be polled less often.
 
+/** @type {(element: Element, run: () => Promise<{ intervals: number } | void>, failed?: (error: any) => void, delay?: number) => void} */
 function watch(element, run, failed = () => {}, delay = 0) {
   watched.set(element, { run, failed, visible: false, due: Date.now() + delay, busy: false })
   eyes.unobserve(element)                 // only a new observation reports its visibility

@@ -65,7 +65,7 @@ class QueueOverview {
     this.list = h("div", {})
     this.attention = new AttentionCard(() => this.expand())
     this.node = h("div", {}, this.attention.node,
-      listTools(this.kind, this.list, button("Create queue", () => createQueue(), "first")), this.list)
+      listTools(this.kind, this.list, h("a", { class: "button", href: "#/schedules" }, "Schedules"), button("Create queue", () => createQueue(), "first")), this.list)
   }
 
   expand() {

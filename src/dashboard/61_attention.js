@@ -2,7 +2,7 @@
 // The "Needs attention" card on the first page.
 
 /**
- * @typedef {Monitored & { name: string, queue?: string, queueId?: string, isGate?: boolean }} Resource
+ * @typedef {Monitored & { name: string, queue?: string, queueId?: string, isGate?: boolean, schedules?: Schedule[] }} Resource
  * @typedef {{ resource: Resource, problems: Problem[], hasNoDeadLetters: boolean }} Finding
  * @typedef {{ resources: Resource[], requests: number, more: boolean }} Survey
  */

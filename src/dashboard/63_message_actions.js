@@ -29,7 +29,7 @@ const MESSAGE_ACTIONS = [{
   label: (which) => (which ? `Run ${which} now` : "Run now"), kind: "plain", confirm: runMessages,
   appliesTo: ({ state }, { kind }) => state === "retrying" || (state === "delayed" && kind !== "fifo"),
 }, {
-  label: (which) => `Delete ${which}`.trim(), kind: "danger plain", confirm: deleteMessages, appliesTo: () => true,
+  label: (which) => `Delete ${which}`.trim(), kind: "danger plain", confirm: deleteMessages, appliesTo: ({ state }) => state !== "finished",
 }]
 
 /**

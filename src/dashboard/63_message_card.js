@@ -170,6 +170,7 @@ class MessagesCard {
 
     this.reasons.show(inTime)
     this.list.node.classList.toggle("mixed", state === "all")
+    this.list.node.classList.toggle("finished", state === "finished")
     this.list.show(shown, done && matches.length === 1)
     this.drawProgress(shown.length)
     this.reason.hidden = !filter.reason
@@ -198,18 +199,20 @@ class MessagesCard {
     const counts = withRunning(this.page.queue.counts)
     const stored = state === "all" ? counts.visible + counts.inFlight + counts.delayed : counts[state] ?? 0
     const total = done && !truncated ? scanned : Math.max(stored, scanned)
+    // The API does not count finished jobs.
+    const read = state === "finished" ? plural(scanned, "finished job") : `${count(scanned)} of ${plural(total, "message")}`
     const unfinished = !done && this.needsAll && !filter.message
 
     this.summary.setAttribute("aria-busy", String(this.reading !== null))
     this.summary.textContent = filter.message ? (shown ? `State: ${STATES[this.matches[0].state]}.` : "") : [
-      filtered && `Searched ${count(scanned)} of ${plural(total, "message")}: ${plural(length, "match", "matches")}.`,
+      filtered && `Searched ${read}: ${plural(length, "match", "matches")}.`,
       unsearched > 0 && `The content of ${plural(unsearched, "message")} is lost, and could not be searched.`,
-      !filtered && unfinished && `Read ${count(scanned)} of ${plural(total, "message")}.`,
+      !filtered && unfinished && `Read ${read}.`,
       shown > 0 && (!filtered || shown < length) && `Showing ${count(this.offset + 1)}–${count(this.offset + shown)}.`,
       shown > 0 && unfinished && filter.order && "Newer messages may be among the rest.",
       truncated && "This server version lists only the first page.",
     ].filter(Boolean).join(" ")
-    Object.assign(this.progress, { hidden: !unfinished, max: total || 1, value: scanned })
+    Object.assign(this.progress, { hidden: !unfinished || state === "finished", max: total || 1, value: scanned })
     Object.assign(this.toggle, { hidden: !unfinished, textContent: this.reading ? "Stop" : "Continue" })
   }
 
@@ -229,6 +232,8 @@ class MessagesCard {
       h("p", {}, message ? `Message ${message} is not in this queue. It may have been acknowledged, moved or deleted, or it has expired.`
         : `No message in this ${state === "all" ? "queue" : "state"} matches the filter.`),
       links,
+      state === "all" && Boolean(queue.finishedRetentionSeconds)
+        && h("p", {}, h("a", { href: messagesHref(queue.queue, { search, state: "finished" }) }, "Look for it in the finished jobs")),
       deadLetterQueue && (search || message) && h("p", {}, h("a", { href: messagesHref(deadLetterQueue, { search, message }) }, "Look for it in the dead letters")),
     ]
   }

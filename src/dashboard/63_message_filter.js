@@ -4,7 +4,7 @@
 const NO_FILTER = { state: "", search: "", reason: "", since: "", until: "", order: "", message: "" }
 
 /** @type {Record<string, string>} "inFlight" is for older links, and for nodes that do not count retries */
-const STATES = { all: "All", visible: "Visible", inFlight: "In flight", running: "Running", retrying: "Retrying", delayed: "Delayed" }
+const STATES = { all: "All", visible: "Visible", inFlight: "In flight", running: "Running", retrying: "Retrying", delayed: "Delayed", finished: "Finished" }
 
 // The links of 0.5.0 have state=inFlight, and one of these in "only".
 const IN_FLIGHT_PARTS = new Map([["running", "running"], ["waiting", "retrying"]])
@@ -107,7 +107,8 @@ class FilterForm {
     const onsubmit = (/** @type {Event} */ event) => {
       event.preventDefault()
       const search = this.search.value.trim()
-      apply({ search, since: timestampIn(this.since), until: timestampIn(this.until), ...(search && { state: "" }) })
+      const widens = search && !this.state.querySelector("[value=finished]:checked")      // "all" covers only stored messages
+      apply({ search, since: timestampIn(this.since), until: timestampIn(this.until), ...(widens && { state: "" }) })
     }
     const timeInput = (/** @type {"since" | "until"} */ bound) => h("input", {
       type: "datetime-local", step: 1, max: "9999-12-31T23:59:59", value: localTime(filter[bound]),
@@ -131,7 +132,7 @@ class FilterForm {
     this.node = h("form", { role: "search", onsubmit }, this.finder,
       h("details", { class: "filters", open: Boolean(filter.since || filter.until || filter.order) }, h("summary", {}, "Time and order"),
         h("div", {}, h("label", {}, "Since", this.since), h("label", {}, "Before", this.until), h("label", {}, "Order", order)),
-        h("p", { class: "under" }, "Local time at which a message was sent, or a dead letter failed.")))
+        h("p", { class: "under" }, "Local time at which a message was sent, a dead letter failed, or a job finished.")))
   }
 
   /**
@@ -141,7 +142,8 @@ class FilterForm {
   showTabs(filter, queue) {
     /** @type {Record<string, number>} */
     const counts = withRunning(queue.counts)
-    const offered = [chosenState(filter), filter.search && "all", ...queueCounts(counts).map(([, state]) => state)]
+    const offered = [chosenState(filter), filter.search && "all", queue.finishedRetentionSeconds && "finished",
+      ...queueCounts(counts).map(([, state]) => state)]
     keepChildren(this.state, this.tabs.filter((tab) => {
       const [input, number] = /** @type {HTMLInputElement[]} */ ([...tab.children])
       input.checked = input.value === chosenState(filter)

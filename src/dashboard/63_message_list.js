@@ -3,13 +3,13 @@
 
 /**
  * @typedef {Monitored & { queue: string, name: string, kind: string, retentionSeconds: number, counts: Record<string, number>,
- *   schedules?: Schedule[] }} Queue
+ *   finishedRetentionSeconds?: number, schedules?: Schedule[] }} Queue
  * @typedef {{ queue: Queue, subscription?: SubscriptionSummary | null, refreshCounts: () => void, again: () => void }} QueuePage
  *   subscription is undefined while it is unknown
  */
 
 /** @param {Match} match */
-const versionOf = ({ state, due, reason }) => [state, due, reason].join()
+const versionOf = ({ state, time, due, reason, message }) => [state, time, due, reason, message?.receiveCount, message?.progress].join()
 
 class MessageList {
   /** @type {Map<string, { match: Match, node: HTMLElement, checkbox: HTMLInputElement, disclosure: HTMLDetailsElement }>} */
@@ -101,6 +101,7 @@ class MessageList {
       }
       summary.replaceChildren()
       fill(summary, {}, messageSummary(message, match.state))
+      if (match.state === "running") followJob(queue, match.id, summary.querySelector(".result"))
       disclosure.addEventListener("toggle", complete)
       if (disclosure.open) complete()
     }
@@ -116,6 +117,7 @@ class MessageList {
    */
   details(match, message) {
     const { queue } = this.page
+    if (message.finishedAt) return recordDetails(queue, message)
     const source = sourceOf(message)
     const chosen = this.choose([message.messageId])
     const scheduled = match.state === "delayed"
@@ -126,7 +128,7 @@ class MessageList {
         button(scheduled && confirm === deleteMessages ? "Cancel delivery" : label(""), () => confirm(chosen, scheduled), kind))))
 
     const request = requestOf(message)
-    return [messageFacts(message), source && failureNote(message.attributes ?? {}, this.sourceLink(source), queue), retryNote(message),
+    return [messageFacts(message, match.state), source && failureNote(message.attributes ?? {}, this.sourceLink(source), queue), retryNote(message),
       request && requestHead(request), otherAttributes(message), text, tools]
   }
 }

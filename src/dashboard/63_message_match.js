@@ -4,6 +4,7 @@
 const REASON_ATTRIBUTE = "ezgh.deadLetterReason"
 const GROUP_ATTRIBUTE = "ezgh.groupId"
 const KEY_ATTRIBUTE = "ezgh.key"
+const PRIORITY_ATTRIBUTE = "ezgh.priority"
 const JSON_LEVELS = 3
 
 /** @param {Message} message */
@@ -13,7 +14,7 @@ const sourceOf = (message) => message.attributes?.["ezgh.deadLetterSourceQueue"]
 const isBinary = (message) => message.attributes?.["ezgh.bodyEncoding"] === "base64"
 
 /** @param {Message} message */
-const messageTime = (message) => Date.parse(message.attributes?.["ezgh.deadLetteredAt"] ?? message.sentAt)
+const messageTime = (message) => Date.parse(message.finishedAt ?? message.attributes?.["ezgh.deadLetteredAt"] ?? message.sentAt)
 
 const BEFORE_STATUS = /(worker|response|exception|failed|failure|got|received|replied|with|smtp)$/i
 const AFTER_STATUS = /^(status|response|(client |(internal )?server )?error|bad (request|gateway)|unauthorized|forbidden|too many requests|service unavailable|gateway timeout)(?![a-z\d])/i

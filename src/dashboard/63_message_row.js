@@ -23,7 +23,8 @@ function lastResult(message, state) {
   const { deliverAt, receiveCount } = message
   const reason = reasonOf(message)
   if (message.bodyLost) return badge("Body lost", "bad")
-  if (state === "running") return badge("Running", "ok")
+  if (state === "running") return progressBar(message) || badge("Running", "ok")
+  if (state === "finished") return [outcomeBadge(message), " ", oneLine(message.lastFailure ?? "")]
   if (reason) {
     const { kind, text } = splitReason(reason)
     // The badge already has the status.
@@ -40,11 +41,14 @@ function lastResult(message, state) {
  */
 function messageSummary(message, state) {
   const request = requestOf(message)
+  const priority = message.attributes?.[PRIORITY_ATTRIBUTE]
+  const preview = message.finishedAt ? jobTitle(message) : isBinary(message) ? "(binary data)" : message.body
   return [
     h("span", { class: "when muted" }, timeAt(messageTime(message))),
     h("span", { class: "state muted" }, STATES[state]),
     h("span", { class: "what mono" }, request?.line ? [h("strong", {}, oneLine(request.line)), " "] : [],
-      h("span", { class: `preview${request?.line ? " muted" : ""}` }, isBinary(message) ? "(binary data)" : oneLine(message.body))),
+      h("span", { class: `preview${request?.line ? " muted" : ""}` }, oneLine(preview))),
+    priority && badge(`Priority ${priority}`, ""),
     request && h("span", { class: "proof" }, verificationMark(request)),
     h("span", { class: "result" }, lastResult(message, state)),
   ]
@@ -81,9 +85,12 @@ const lostBody = () => [
   h("div", { class: "row" }),
 ]
 
-/** @param {Message} message */
-function messageFacts(message) {
-  const { receiveCount, deliverAt, seq, groupId = message.attributes?.[GROUP_ATTRIBUTE] } = message
+/**
+ * @param {Message} message
+ * @param {string} state
+ */
+function messageFacts(message, state) {
+  const { receiveCount, deliverAt, finishedAt, progress, seq, groupId = message.attributes?.[GROUP_ATTRIBUTE] } = message
   const sender = requestOf(message)?.sender
   const key = message.attributes?.[KEY_ATTRIBUTE]
   return h("header", {},
@@ -91,7 +98,9 @@ function messageFacts(message) {
     h("span", {}, "sent ", moment(message.sentAt), sender ? [" ", visibleText(sender)] : []),
     deliverAt && h("span", {}, "scheduled for ", moment(deliverAt)),
     receiveCount > 0 && h("span", {}, `received ${plural(receiveCount, "time")}`),
-    isBinary(message) && h("span", {}, "binary data, shown as base64"),
+    finishedAt && h("span", {}, "finished ", moment(finishedAt)),
+    progress !== undefined && state !== "running" && h("span", {}, `stopped at ${progress}%`),
+    isBinary(message) && !finishedAt && h("span", {}, "binary data, shown as base64"),
     key !== undefined && h("span", {}, "key ", h("bdi", {}, key)),
     groupId !== undefined && h("span", {}, "group ", h("bdi", {}, groupId), seq !== undefined && ` · ${seq}`))
 }
@@ -103,6 +112,7 @@ function messageFacts(message) {
 function otherAttributes(message) {
   const isRequest = requestOf(message) !== null
   return attributeList(Object.fromEntries(Object.entries(message.attributes ?? {})
-    .filter(([name]) => name !== GROUP_ATTRIBUTE && name !== KEY_ATTRIBUTE && !(sourceOf(message) && name.startsWith("ezgh.deadLetter")) && !(isRequest && REQUEST_ATTRIBUTE.test(name)))
+    .filter(([name]) => ![GROUP_ATTRIBUTE, KEY_ATTRIBUTE, PRIORITY_ATTRIBUTE].includes(name)
+      && !(sourceOf(message) && name.startsWith("ezgh.deadLetter")) && !(isRequest && REQUEST_ATTRIBUTE.test(name)))
     .map(maskAttribute)))
 }

@@ -4,9 +4,9 @@
 /**
  * @typedef {object} Message
  * @property {string} messageId
- * @property {string} body
+ * @property {string} body empty in the record of a finished job
  * @property {boolean} [bodyLost]
- * @property {string} [state] only in a get by id
+ * @property {string} [state] only in a get by id, and in a record
  * @property {string} sentAt
  * @property {number} receiveCount
  * @property {Record<string, string>} [attributes]
@@ -15,6 +15,9 @@
  * @property {string} [deliverAt]
  * @property {string} [nextAttemptAt]
  * @property {string} [lastFailure]
+ * @property {number} [progress]
+ * @property {string} [finishedAt]
+ * @property {{ status: number, headers?: Record<string, string>, body: string, bodyEncoding?: string }} [reply]
  */
 
 /**
@@ -43,7 +46,8 @@ const isInFlight = (state) => state === "running" || state === "retrying"
  * @param {string} listed the state that the request named
  */
 function exactState(message, listed) {
-  const { state = listed, nextAttemptAt } = message
+  const { state = listed, nextAttemptAt, finishedAt } = message
+  if (finishedAt) return "finished"
   return state !== "inFlight" ? state : nextAttemptAt ? "retrying" : "running"
 }
 
@@ -93,7 +97,7 @@ class MessageScan {
 
     for (const message of page.messages) {
       const state = exactState(message, listed)
-      if (this.messageId || !isInFlight(this.state) || state === this.state) this.add(message, state)
+      if (this.messageId || !isInFlight(this.state) || state === this.state) this.add({ body: "", ...message }, state)
     }
     this.token = page.nextPageToken
     if (!this.token) this.unreadStates.shift()
@@ -114,7 +118,7 @@ class MessageScan {
    */
   add(message, state) {
     const size = Object.values(message.attributes ?? {}).reduce((sum, value) => sum + value.length, message.body.length)
-    const reason = reasonGroup(message)
+    const reason = state === "finished" ? "" : reasonGroup(message)
     this.scanned++
     this.characters += size
     this.hasReasons ||= reason !== ""

@@ -143,7 +143,7 @@ function settingsCard(page, done) {
   const omitted = {
     deduplicationWindowSeconds: !q.deduplicationWindowSeconds,
     contentBasedDeduplication: q.kind !== "fifo" && !q.deduplicationWindowSeconds,
-    fairGroups: true, maxInFlightPerGroup: true,
+    fairGroups: true, maxInFlightPerGroup: true, finishedRetentionSeconds: !q.finishedRetentionSeconds, priorities: !q.priorities,
   }
   return card("Settings", { head: button("Edit settings", () => editQueue(page, done), "plain") },
     note("", "warn"),

@@ -21,18 +21,21 @@ function sendMessage(page) {
   })
   const key = !fifo && field("key", "Job key", { hint: "Optional. The queue holds one unreceived message per key." })
   const ifExists = !fifo && field("ifExists", "If the key is taken", {
-    options: [["replace", "Replace the earlier message"], ["keep", "Keep the earlier message"]], value: "replace",
+    options: [["replace", "Replace the earlier message"], ["keep", "Keep it until it is received"], ["keepUnfinished", "Keep it until it has finished"]],
+    value: "replace",
   })
+  const priority = queue.priorities && field("priority", "Priority", { type: "number", hint: "0 (default) to 9. The highest is received first." })
 
   askIn({
     title: `Send a message to ${queue.name}`, action: "Send",
     inside: [text.node, h("div", { class: "fields" }, group && group.node, dedup && dedup.node, delay && delay.node, due && due.node,
-      key && key.node, ifExists && ifExists.node), attributes.node],
+      key && key.node, ifExists && ifExists.node, priority && priority.node), attributes.node],
     async submit() {
       const message = { body: text.input.value, attributes: attributes.pairs() }
       if (dedup && dedup.text) message.deduplicationId = dedup.text
       if (group && group.text) message.groupId = group.text
       if (key && key.text) Object.assign(message, { key: key.text, ifExists: ifExists.input.value })
+      if (priority) message.priority = priority.number
       if (!fifo) {
         message.delaySeconds = delay.number
         message.deliverAt = timestampIn(due.input) || undefined

@@ -23,6 +23,7 @@ function show(title, ...nodes) {
 
 const PAGES = [
   [/^#\/queues\/([^/?]+)(?:\?.*)?$/, queuePage],
+  [/^#\/schedules$/, schedulesPage],
   [/^#\/logs$/, logsPage],
   [/^#\/logs\/([^/]+)$/, logPage],
   [/^#\/topics$/, topicsPage],

@@ -1,0 +1,59 @@
+
+// A running job's progress, and a finished job's record.
+
+/** @type {Record<string, [string, string]>} a label and a tone, by the record's state */
+const OUTCOMES = { acknowledged: ["Acknowledged", "ok"], deadLettered: ["Dead-lettered", "bad"], deleted: ["Deleted", ""] }
+
+/** @param {Message} record */
+const outcomeBadge = ({ state = "" }) => badge(...OUTCOMES[state] ?? [state, ""])
+
+/**
+ * A record has no body to identify it.
+ * @param {Message} record
+ */
+const jobTitle = ({ attributes = {}, messageId }) => [attributes["job.name"], attributes[KEY_ATTRIBUTE] ?? messageId].filter(Boolean).join(" · ")
+
+/** @param {Message} message */
+const progressBar = ({ progress }) => progress !== undefined
+  && h("span", { class: "progress number" }, h("progress", { "aria-label": "Job progress", max: 100, value: progress }), `${progress}%`)
+
+/**
+ * Keeps a row's result current while its job runs and the row is on the screen.
+ * @param {string} queueId
+ * @param {string} id
+ * @param {HTMLElement} result
+ */
+function followJob(queueId, id, result) {
+  watch(result, async () => {
+    const message = await get(queueMessageAt(queueId, id), { has: "messageId" })
+    const state = exactState(message, "")
+    result.replaceChildren()
+    fill(result, {}, [lastResult(message, state)])
+    return { intervals: state === "running" ? 1 : Infinity }
+  }, ({ status }) => {
+    if (status === 404) result.replaceChildren(h("span", { class: "muted" }, "No longer in this queue"))
+  }, EVERY)
+}
+
+/** @param {Message} record */
+function replyParts({ reply }) {
+  if (!reply) return [h("p", { class: "muted small" }, "No result was stored.")]
+  return [h("h3", {}, `Result: status ${reply.status}${reply.bodyEncoding ? ", binary data shown as base64" : ""}`), attributeList(reply.headers), ...body(reply.body)]
+}
+
+/**
+ * @param {Queue} queue
+ * @param {Message} record
+ */
+function recordDetails({ queue, redrivePolicy }, record) {
+  const { messageId, state, lastFailure } = record
+  const link = (/** @type {string} */ queueId, /** @type {string} */ text) => h("a", { href: messagesHref(queueId, { message: messageId }) }, text)
+  const request = requestOf(record)
+  const reply = h("div", { class: "reply" })
+
+  // The list of records omits their replies.
+  if (state === "acknowledged") loader(reply, async () => replyParts(record.reply ? record : await get(queueMessageAt(queue, messageId), { has: "messageId" })))()
+  return [messageFacts(record, "finished"), lastFailure && h("div", { class: "note bad failure" }, reasonLine(lastFailure)),
+    request && requestHead(request), otherAttributes(record), reply,
+    h("p", { class: "facts small" }, link(queue, "Link"), state === "deadLettered" && redrivePolicy && link(redrivePolicy.deadLetterQueueId, "Open the dead letter"))]
+}
