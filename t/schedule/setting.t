@@ -124,6 +124,8 @@ subtest 'a rejected run is reported and retried' => sub {
        'in the log');
     is(NgxQueues::Metrics->new($client)->value('queues_schedule_runs_total{outcome="failed"}'),
        1, 'in the metrics');
+    like($client->get($queue->path)->{json}{problems}[-1]{message}, qr/a schedule's run/,
+         'in the problems');
     advance(11);
     is(schedules($queue)->[0]{overdueSince}, $run, 'in the entry');
 

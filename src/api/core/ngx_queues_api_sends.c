@@ -3,6 +3,16 @@
 #include "ngx_queues_api_site.h"
 
 
+static void
+ngx_queues_api_send_key_by_id(ngx_str_t *ref, ngx_queues_traffic_key_t *key)
+{
+    if (ref->len > NGX_QUEUES_BASE_SHORT_LEN && ref->data[0] != 'n') {
+        key->kind = NGX_QUEUES_TRAFFIC_QUEUE_ID;
+        key->name = (ngx_str_t) { NGX_QUEUES_BASE_SHORT_LEN, ref->data + 1 };
+    }
+}
+
+
 /* 0 if the request is no send to a known project */
 
 static ngx_uint_t
@@ -18,10 +28,7 @@ ngx_queues_api_send_key(ngx_queues_api_t *api, ngx_queues_traffic_key_t *key)
         api->surface->sends_to, api->project, api->queue
     };
 
-    if (api->ref.len > NGX_QUEUES_BASE_SHORT_LEN && api->ref.data[0] != 'n') {
-        key->kind = NGX_QUEUES_TRAFFIC_QUEUE_ID;
-        key->name = (ngx_str_t) { NGX_QUEUES_BASE_SHORT_LEN, api->ref.data + 1 };
-    }
+    ngx_queues_api_send_key_by_id(&api->ref, key);
 
     return 1;
 }
@@ -93,4 +100,34 @@ ngx_queues_api_send_failed(ngx_queues_api_t *api, ngx_queues_api_told_t *told)
                                     told->error == NGX_QUEUES_API_PROJECT_LIMIT
                                     ? NGX_QUEUES_CAUSE_PROJECT_FULL
                                     : NGX_QUEUES_CAUSE_OTHER, &told->message);
+}
+
+
+void
+ngx_queues_api_send_scheduled(ngx_queues_conf_main_t *qmcf, ngx_str_t *ref,
+    ngx_queues_store_result_t *result)
+{
+    u_char                    *end, buf[NGX_QUEUES_TRAFFIC_MESSAGE_MAX];
+    ngx_queues_traffic_key_t   key = {
+        .kind = NGX_QUEUES_TRAFFIC_QUEUE, .name = { ref->len - 1, ref->data + 1 }
+    };
+
+    (void) ngx_queues_store_root_name(result->root, &key.project);
+    ngx_queues_api_send_key_by_id(ref, &key);
+
+    if (result->code == NGX_QUEUES_STORE_OK) {
+        ngx_queues_traffic_succeed(qmcf, &key);
+
+    } else if (result->code != NGX_QUEUES_STORE_NO_QUEUE
+               && !ngx_queues_store_is_outage(result))
+    {
+        end = ngx_snprintf(buf, sizeof(buf), "a schedule's run (%s).",
+                           ngx_queues_store_reason(result));
+
+        (void) ngx_queues_traffic_fail(qmcf, &key,
+                                 result->code == NGX_QUEUES_STORE_PROJECT_LIMIT
+                                 ? NGX_QUEUES_CAUSE_PROJECT_FULL
+                                 : NGX_QUEUES_CAUSE_OTHER,
+                                 &(ngx_str_t) { end - buf, buf });
+    }
 }

@@ -27,6 +27,10 @@ void ngx_queues_api_send_failed(ngx_queues_api_t *api,
 ngx_uint_t ngx_queues_api_send_rejected(ngx_queues_api_t *api,
     ngx_uint_t status, ngx_queues_cause_e cause, ngx_str_t *message);
 
+/* Counts the result of a schedule's run, which has no request. */
+void ngx_queues_api_send_scheduled(ngx_queues_conf_main_t *qmcf, ngx_str_t *ref,
+    ngx_queues_store_result_t *result);
+
 
 #pragma GCC visibility pop
 

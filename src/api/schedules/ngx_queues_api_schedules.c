@@ -11,6 +11,7 @@
  */
 
 #include "ngx_queues_api_schedules.h"
+#include "../core/ngx_queues_api_sends.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
 
 
@@ -126,6 +127,11 @@ ngx_queues_api_schedule_done(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_schedule_t *schedule = data;
     ngx_queues_store_run_reply_t *reply = result->reply;
+
+    if (schedule->runner.call.run) {
+        ngx_queues_api_send_scheduled(schedule->declared->qmcf,
+                                      &schedule->runner.call.ref, result);
+    }
 
     if (result->code != NGX_QUEUES_STORE_OK) {
         ngx_queues_api_schedule_failed(schedule, result);

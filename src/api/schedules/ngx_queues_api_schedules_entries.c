@@ -10,6 +10,7 @@
  */
 
 #include "ngx_queues_api_schedules.h"
+#include "../core/ngx_queues_api_sends.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
 #include "../../store/maintenance/ngx_queues_store_maintain.h"
 #include "../../store/maintenance/ngx_queues_store_metrics.h"
@@ -140,6 +141,11 @@ ngx_queues_api_entries_offered(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_claimed_t *claimed = data;
 
+    if (claimed->runner.call.run) {
+        ngx_queues_api_send_scheduled(ngx_queues_api_entries.qmcf,
+                                      &claimed->runner.call.ref, result);
+    }
+
     if (result->code == NGX_QUEUES_STORE_OK) {
         ngx_queues_api_runner_report(&claimed->runner, result->reply);
 
@@ -205,7 +211,13 @@ ngx_queues_api_entries_offer(ngx_queues_api_timetable_t *project,
     claimed->is_retry = claim->is_retry;
 
     runner = &claimed->runner;
-    runner->call.ref = claim->ref;
+
+    if (ngx_queues_format(project->pool, &runner->call.ref, "%V", &claim->ref)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
     runner->call.entry = claim->entry;
     runner->call.digest = claim->digest;
     runner->call.after = claim->through;
