@@ -15,6 +15,7 @@
 #include "src/store/maintenance/ngx_queues_store_maintain.h"
 #include "src/http/ngx_queues_http.h"
 #include "src/api/core/ngx_queues_api_operations.h"
+#include "src/api/core/ngx_queues_api_site.h"
 #include "src/api/enqueue/ngx_queues_api_enqueue.h"
 #include "src/api/gates/ngx_queues_api_gates.h"
 #include "src/api/schedules/ngx_queues_api_schedules.h"
@@ -241,6 +242,7 @@ ngx_queues_postconfiguration(ngx_conf_t *cf)
     }
 
     ngx_queues_http_filter_init(ngx_queues_api_nginx_error);
+    ngx_queues_api_error_page_hook = ngx_queues_api_nginx_error_page;
 
     if (ngx_queues_conf_check(cf, qmcf) != NGX_OK
         || ngx_queues_api_declared_check(cf, qmcf) != NGX_OK

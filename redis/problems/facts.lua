@@ -52,6 +52,31 @@ local function add_attempts(attempts, counts)
 end
 
 
+local function add_samples(attempts, samples)
+    for _, sample in ipairs(samples) do
+        if attempts.total < ENOUGH_ATTEMPTS then
+            add_attempts(attempts, sample)
+        end
+    end
+end
+
+
+-- Retries can wait for longer than WINDOW.  If no attempt has failed while they waited,
+-- they were postponed.
+local function add_earlier_attempts(attempts, plan, queue)
+    local failed_at, is_known = History.failure_during_retries(plan)
+
+    if failed_at then
+        add_samples(attempts, select(2, History.latest(plan, queue, failed_at - WINDOW,
+                                                       queue.now)))
+    end
+
+    if attempts.total == 0 and (failed_at or not is_known) then
+        add_attempts(attempts, queue)
+    end
+end
+
+
 local function latest_attempts(plan, queue, since_sample, samples)
     local attempts = { failed = 0, total = 0, dead_lettered = 0,
                        is_unsampled = not samples[1] }
@@ -63,15 +88,10 @@ local function latest_attempts(plan, queue, since_sample, samples)
     end
 
     add_attempts(attempts, since_sample)
-
-    for _, sample in ipairs(samples) do
-        if attempts.total < ENOUGH_ATTEMPTS then
-            add_attempts(attempts, sample)
-        end
-    end
+    add_samples(attempts, samples)
 
     if attempts.total == 0 and queue.retrying > 0 then
-        add_attempts(attempts, queue)
+        add_earlier_attempts(attempts, plan, queue)
     end
 
     return attempts
@@ -100,8 +120,8 @@ end
 -- seconds.
 function Facts.read(plan, queue, subscription)
     local now, since_sample, samples, wait = Context.now(), queue, {}, nil
-    local expired_at, dropped_at, max_backlog, packed_options, cursor, batched
-        = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'mx', 'op', 'cur', 'nb'))
+    local expired_at, dropped_at, forwarded_at, max_backlog, packed_options, cursor,
+          batched = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'dt', 'mx', 'op', 'cur', 'nb'))
     local options = Settings.options(packed_options)
 
     queue.id, queue.topic = plan.q, plan.sub and topic_name(plan) or ''
@@ -112,6 +132,7 @@ function Facts.read(plan, queue, subscription)
     queue.max_backlog = tonumber(max_backlog) or 0
     queue.last_expired = queue.expired > 0 and tonumber(expired_at) or 0
     queue.last_dropped = tonumber(dropped_at) or 0
+    queue.last_forwarded = tonumber(forwarded_at) or 0
     queue.sources = queue.sources
                     or tonumber(try('HGET', Keys.sources(plan.root), plan.q)) or 0
     queue.push = subscription and push_facts(plan.root, subscription)

@@ -21,7 +21,7 @@ local ERROR, WARNING, INFO = 0, 1, 2
 local GROWING_AGE = 60              -- a younger backlog is only a burst
 local OLD_AGE = 900
 local RECENT_EXPIRY = 7 * 86400
-local RECENT_DROP = 600
+local RECENT_EXIT = 600             -- of a Pub/Sub message after too many attempts
 local BRIEF_FAILURE = 3
 
 local GROWING_MESSAGES = 5
@@ -129,7 +129,7 @@ end
 local function messages_dropped(queue)
     local age = queue.now - queue.last_dropped
 
-    if queue.dropped > 0 and age < RECENT_DROP then
+    if queue.dropped > 0 and age < RECENT_EXIT then
         return format('%s dropped after too many attempts, most recently %s ago.',
                       plural(queue.dropped, 'message'), duration(age)),
                'Fix the subscriber. To keep such messages, set a dead-letter topic '
@@ -155,6 +155,14 @@ end
 
 
 local function dead_letters(queue)
+    local age = queue.now - queue.last_forwarded
+
+    if queue.dead_lettered > 0 and age < RECENT_EXIT then
+        return format('%s moved to the dead-letter topic, most recently %s ago.',
+                      plural(queue.dead_lettered, 'message'), duration(age)),
+               "Look for the cause in the subscriber's logs."
+    end
+
     if queue.sources > 0 and queue.visible > 0 then
         return format('%s waiting. The oldest expires in %s.',
                       plural(queue.visible, 'message'),

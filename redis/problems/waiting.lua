@@ -14,12 +14,17 @@ local SAMPLED_GROUPS = 10
 local function standard_since(plan, cursor)
     local unread = call('XRANGE', plan[Key.messages], '(' .. cursor, '+', 'COUNT', '1')[1]
     local due = Lib.first_score(plan[Key.deadlines], Groups.UNPARKED)
+    local delayed = Lib.first_score(plan[Key.delays])
 
-    Context.spend(Entry.size(unread))
+    if delayed and delayed <= 0 then        -- messages wait in groups
+        delayed = earlier(Lib.first_score(plan[Key.delays], '(0'),
+                          Groups.waiting_since(plan))
+    end
+
+    Context.work = Context.work + Entry.size(unread)
 
     return earlier(earlier(unread and Lib.sent(unread[1]), due and due % Dead.AGAIN),
-                   earlier(Lib.first_score(plan[Key.delays], '(0'),
-                           Groups.waiting_since(plan)))
+                   delayed)
 end
 
 
@@ -48,18 +53,17 @@ end
 
 
 local function fifo_since(plan)
-    return earlier(earlier(Lib.first_score(plan[Key.ready_groups]),
-                           Lib.first_score(plan[Key.deadlines])), oldest_unreceived(plan))
+    local ready = Lib.first_score(plan[Key.ready_groups])
+                  or Lib.first_score(plan[Key.delayed_groups])
+
+    return earlier(earlier(ready, Lib.first_score(plan[Key.deadlines])),
+                   oldest_unreceived(plan))
 end
 
 
 -- Returns the longest wait in seconds.  counts is the result of Estimate.counts(), and
 -- cursor and batched are the state fields cur and nb.
 function Waiting.longest(plan, counts, cursor, batched)
-    if counts.in_flight + counts.failed_attempts + counts.delayed == 0 then
-        return counts.oldest_age - plan.delay
-    end
-
     local now = Context.now()
     local since = earlier((plan.fifo and fifo_since or standard_since)(plan, cursor),
                           batched ~= '0' and Lib.first_score(plan[Key.batch_deadlines]))

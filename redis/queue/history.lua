@@ -519,6 +519,31 @@ function History.latest(queue, totals, from, to)
 end
 
 
+-- Looks back for as long as retries have waited in every sample.  Returns the time (s)
+-- of the newest sample with a failed attempt, or nil; and whether the history shows that.
+function History.failure_during_retries(queue)
+    local fields = try('HMGET', Keys.history(queue), 'f', 'fm')
+    local failures = decode_state(fields[1], FAILURE_STATE)
+
+    if not failures or failures.retrying == 0 then
+        return nil, failures ~= nil
+    end
+
+    local points = points_from(FAILURE_POINT, fields[2] or '', failures.minute, 0)
+    local step = failures.minute
+
+    while points[step] and points[step][1] > 0 do
+        if points[step][2] > 0 then
+            return step * 60, true
+        end
+
+        step = step - 1
+    end
+
+    return nil, failures.minute - step < MINUTES
+end
+
+
 -- queue_history: a queue's points in time order, for the steps that have ended.
 -- step is 60 or 3600 seconds, and at is in Unix seconds.  Errors: NOQUEUE.
 -- Cost: O(180).

@@ -41,7 +41,7 @@
 --                     groups, or over z
 --     mx, dd, oe, fr, op
 --                     Copies of settings: queue/settings.lua
---     ex, dl, dropped, rd, xt, dr, faG
+--     ex, dl, dropped, rd, xt, dr, dt, faG
 --                     Totals and failed attempts: queue/totals.lua
 --     di, um, lf, zm  Lookups by id: queue/moved.lua
 --     sc              Scheduled messages: queue/delay.lua

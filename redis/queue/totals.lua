@@ -7,7 +7,7 @@
 -- once something went that way: ex outlived its retention, dl became a dead
 -- letter, dropped likewise with nowhere to go, rd was redriven or deleted by
 -- id.  xt is when a message last expired (seconds); it counts only while there
--- is an ex.  dr is the same for dropped.
+-- is an ex.  dr is the same for dropped, and dt for a Pub/Sub subscription's dl.
 --
 -- The hash root:m has a project's totals ex, dl and dropped.  They survive
 -- purges and deletions.
@@ -21,7 +21,7 @@ local call, try, floor, max = redis.call, redis.pcall, math.floor, math.max
 local EVENTS = { ex = 'has messages that expired unacknowledged',
                  dl = 'is dead-lettering messages',
                  dropped = 'is dropping undeliverable messages' }
-local TIMES = { ex = 'xt', dropped = 'dr' }
+local TIMES = { ex = 'xt', dropped = 'dr', dl = 'dt' }
 
 
 -- The first three of all queues of a project that ever were.
@@ -37,7 +37,7 @@ function Totals.lose(p, way, n)
 
     local total = call('HINCRBY', p.hot, way, n)
 
-    if TIMES[way] then
+    if TIMES[way] and (way ~= 'dl' or p.sub) then
         call('HSET', p.hot, TIMES[way], Lib.text(floor(Context.now() / 1000)))
     end
 

@@ -6,6 +6,7 @@ use strict;
 use warnings;
 
 use Digest::SHA 'sha256_hex';
+use IO::Socket::INET;
 use Test::More;
 
 use NgxQueues::Calls;
@@ -30,13 +31,19 @@ queues_signature token token secret_file=$dir/token header=X-Token;
 queues_queue o/p/inbox;
 queues_queue o/p/small max_message_size=1k;
 queues_gate o/p/app max_concurrency=1 max_waiting=1;
+queues_gate o/p/slow max_concurrency=3;
 END
     locations => <<'END');
 location / { queues_sqs_api o/p; }
 location /v1/ { queues_api; client_max_body_size 8k; }
 location /v1/projects/ { queues_pubsub_api o; }
 location /limited/ { rewrite ^/limited(/.*) $1 break; queues_api; queues_rate_limit queue=1/m; }
-location = /inbox { queues_enqueue o/p/inbox verify=token; client_max_body_size 1k; }
+location = /inbox {
+    queues_enqueue o/p/inbox verify=token;
+    client_max_body_size 1k;
+    error_page 413 /broken;
+}
+location = /hangs { queues_wait o/p/slow; proxy_pass http://127.0.0.1:$arg_port; }
 location = /small { queues_enqueue o/p/small; error_page 413 = @direct; }
 location @direct { return 200; }
 location /gated/ { queues_wait o/p/app timeout=100ms; proxy_pass http://127.0.0.1:%%PORT%%/; }
@@ -87,9 +94,10 @@ for (['maxMessageBytes', sub { send_to($_[0], { body => 'x' x 2000 }) }],
     my ($cause, $send) = @$_;
     my $queue = NgxQueues::Queue->new($server, maxMessageBytes => 1024);
     my $path = "$project/queues/" . $queue->is('name');
+    my $code = $cause =~ /credential|permission/ ? 'senders_denied' : 'sends_rejected';
 
     $send->($path, $queue) for 1 .. 4;
-    like(problems($path), qr/^sends_rejected: ([34]) of the last \1 requests on this node .*\Q$cause/,
+    like(problems($path), qr/^$code: ([34]) of the last \1 requests on this node .*\Q$cause/,
          "the problem names the cause: $cause");
 }
 
@@ -127,7 +135,8 @@ subtest 'an inbox' => sub {
     webhooks(10, 'right');
     like(problems('queues/inbox'), qr/^recent_rejections: 169 of the last 179/, 'after the fix');
     webhooks(3, 'right', 'x' x 2000);
-    like(problems('queues/inbox'), qr/^sends_rejected: .*client_max_body_size/, 'by nginx');
+    like(problems('queues/inbox'), qr/^sends_rejected: 172 .*client_max_body_size/,
+         'by nginx, with an error page');
 };
 
 subtest 'a topic' => sub {
@@ -160,6 +169,21 @@ subtest 'a gate' => sub {
     ok(wait_for(sub { problems('gates/app') =~ /^full:/m }), 'max_waiting= is reached');
     $client->post("$project/gates/app/resume", {});
     ok(wait_for(sub { problems('gates/app') =~ /^recent_rejections: .*\z/ }), 'resumed');
+};
+
+subtest 'an application that hangs' => sub {
+    my $listener = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 3, Timeout => 60);
+    my @clients = map { IO::Socket::INET->new('127.0.0.1:' . $server->port) } 1 .. 3;
+
+    $_->print('GET /hangs?port=' . $listener->sockport . " HTTP/1.0\r\n\r\n") for @clients;
+
+    my @accepted = map { scalar $listener->accept } @clients;
+
+    sleep 3;        # nginx's clock cannot be set
+    close $_ for @clients;
+    ok(wait_for(sub { problems('gates/slow') =~ /^application_failing: 3 of .* client left/ }),
+       'its clients give up');
+    close $_ for @accepted;
 };
 
 subtest 'queues_history off' => sub {

@@ -34,8 +34,7 @@ groups:
           description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
 
       # The next two problems last for days, so they alert only after new messages.
-      # If no queue has the problem, as with Pub/Sub's dead letters, the alert names
-      # the project.
+      # If the metrics show no queue with new ones, the alert names the project.
       - alert: QueuesDeadLetters
         expr: >
           max by (organization, project, queue, code) (queues_problem{code="dead_letters"})
@@ -59,7 +58,18 @@ groups:
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }}{{ with $labels.queue }} {{ . }}{{ end }}: messages expired before they were acknowledged"
 
-      # For subscriptions that the metrics omit.
+      # The next two are for inboxes and subscriptions that the metrics omit.
+      - alert: QueuesSignaturesRejected
+        expr: >
+          sum by (reason) (increase(queues_signature_failures_total{reason!="missing"}[10m])) > 0
+          and on () max(queues_queues_left_out) > 0
+          unless on () queues_problem{code="signatures_rejected"}
+        labels:
+          severity: warning
+        annotations:
+          summary: "Webhooks are rejected for their signature ({{ $labels.reason }})"
+          description: "If the provider sent them, check the secret file and the clock. Some providers do not retry."
+
       - alert: QueuesMessagesDropped
         expr: >
           max by (organization, project) (increase(queues_messages_dropped_total[5m])) > 0

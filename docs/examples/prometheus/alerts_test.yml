@@ -636,3 +636,25 @@ tests:
             exp_annotations:
               summary: "o/omitted: messages were dropped after too many deliveries"
               description: "A subscription needs a dead-letter topic that has a subscription."
+
+  - name: a wrong signature for an omitted inbox alerts, and a missing one does not
+    interval: 1m
+    input_series:
+      - series: queues_queues_left_out{job="queues", instance="a"}
+        values: 1x16
+      - series: queues_signature_failures_total{job="queues", instance="a", reason="invalid"}
+        values: 0 0 0 1x13
+      - series: queues_signature_failures_total{job="queues", instance="a", reason="missing"}
+        values: 0+5x16
+    alert_rule_test:
+      - alertname: QueuesSignaturesRejected
+        eval_time: 2m
+      - alertname: QueuesSignaturesRejected
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, reason: invalid }
+            exp_annotations:
+              summary: Webhooks are rejected for their signature (invalid)
+              description: "If the provider sent them, check the secret file and the clock. Some providers do not retry."
+      - alertname: QueuesSignaturesRejected
+        eval_time: 15m

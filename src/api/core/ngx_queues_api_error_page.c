@@ -41,6 +41,8 @@ static ngx_uint_t ngx_queues_api_in_access_checks(
 static void ngx_queues_api_rejection_cleanup(void *data);
 
 
+ngx_queues_api_error_page_hook_t  *ngx_queues_api_error_page_hook;
+
 static ngx_http_script_code_pt  ngx_queues_api_error_page_values[] = {
     ngx_queues_api_error_page_copy,
     NULL
@@ -172,6 +174,9 @@ ngx_queues_api_error_page_record(ngx_http_request_t *r, ngx_uint_t status,
     if (rejection->surface == NULL) {
         /* a "return" in the server block */
         rejection->surface = ngx_queues_api_surface_by_path(r);
+
+    } else {
+        ngx_queues_api_error_page_hook(r, rejection->surface, status);
     }
 
     cln->handler = ngx_queues_api_rejection_cleanup;

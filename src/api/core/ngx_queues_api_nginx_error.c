@@ -6,6 +6,7 @@
 #include "ngx_queues_api_operations.h"
 #include "ngx_queues_api_sends.h"
 #include "ngx_queues_api_request.h"
+#include "ngx_queues_api_site.h"
 
 
 static void ngx_queues_api_nginx_code(const ngx_queues_api_surface_t *surface,
@@ -45,6 +46,48 @@ ngx_queues_api_nginx_count(const ngx_queues_api_surface_t *surface,
 }
 
 
+/* text has NGX_QUEUES_API_MESSAGE_MAX bytes */
+
+static void
+ngx_queues_api_nginx_describe(ngx_http_request_t *r, ngx_uint_t status,
+    u_char *text, ngx_queues_api_told_t *told)
+{
+    u_char  *end;
+
+    if (status == NGX_HTTP_REQUEST_ENTITY_TOO_LARGE) {
+        end = ngx_queues_api_request_nginx_limit(text,
+                                         text + NGX_QUEUES_API_MESSAGE_MAX, r);
+
+    } else {
+        end = ngx_sprintf(text,
+                          "The server rejected the request with status %ui.",
+                          status);
+    }
+
+    told->field = NULL;
+    told->request = r;
+    told->message = (ngx_str_t) { end - text, text };
+}
+
+
+void
+ngx_queues_api_nginx_error_page(ngx_http_request_t *r,
+    const ngx_queues_api_surface_t *surface, ngx_uint_t status)
+{
+    u_char                   text[NGX_QUEUES_API_MESSAGE_MAX];
+    ngx_queues_api_told_t    told;
+    ngx_queues_http_note_t  *note;
+
+    note = ngx_queues_http_note(r);
+
+    if (note && status >= NGX_HTTP_BAD_REQUEST) {
+        ngx_queues_api_nginx_code(surface, status, &told);
+        ngx_queues_api_nginx_describe(r, status, text, &told);
+        ngx_queues_api_nginx_count(surface, note->op, &told);
+    }
+}
+
+
 /*
  * nginx calls this twice for one answer: for its headers, and, when they have
  * been sent, for its body.
@@ -54,7 +97,7 @@ ngx_int_t
 ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
     ngx_str_t *body)
 {
-    u_char                         *end, text[NGX_QUEUES_API_MESSAGE_MAX];
+    u_char                          text[NGX_QUEUES_API_MESSAGE_MAX];
     ngx_queues_json_t               out;
     ngx_queues_api_told_t           told;
     ngx_queues_http_note_t         *note;
@@ -84,22 +127,13 @@ ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
     note->error = &surface->codes[told.error].code;
 
     told.code = *note->error;
-    told.field = NULL;
-    told.request = r;
-    told.message.data = text;
+    ngx_queues_api_nginx_describe(r, status, text, &told);
 
-    if (status == NGX_HTTP_REQUEST_ENTITY_TOO_LARGE) {
-        end = ngx_queues_api_request_nginx_limit(text, text + sizeof(text), r);
+    /* a request that has had an error page was counted then */
 
-    } else {
-        end = ngx_sprintf(text,
-                          "The server rejected the request with status %ui.",
-                          status);
+    if (ngx_queues_api_rejection(r) == NULL) {
+        ngx_queues_api_nginx_count(surface, note->op, &told);
     }
-
-    told.message.len = end - text;
-
-    ngx_queues_api_nginx_count(surface, note->op, &told);
 
     ngx_queues_json_init(&out, r->pool, 0);
     surface->error(&out, NULL, &told);

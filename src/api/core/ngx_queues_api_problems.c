@@ -35,6 +35,11 @@ static const ngx_queues_store_problem_t  ngx_queues_problems_of_sends[] = {
         "Compare \"queues_signature\" with the provider's settings. Then have "
         "the provider resend, because some do not retry."),
 
+    /* no error, because anyone who knows a queue's name can cause it */
+    [NGX_QUEUES_CAUSE_CREDENTIAL] = ngx_queues_problem("senders_denied",
+        "Senders are denied", WARNING, FIRST, "were rejected",
+        "If the senders are yours, check their keys and permissions."),
+
     [NGX_QUEUES_CAUSE_PROJECT_FULL] = ngx_queues_problem("project_full",
         "Project is full", ERROR, FIRST, "were rejected",
         "Drain or purge the project's largest queues, or raise "

@@ -97,9 +97,12 @@ ngx_queues_api_send_failed(ngx_queues_api_t *api, ngx_queues_api_told_t *told)
     }
 
     (void) ngx_queues_api_send_rejected(api, told->status,
-                                    told->error == NGX_QUEUES_API_PROJECT_LIMIT
-                                    ? NGX_QUEUES_CAUSE_PROJECT_FULL
-                                    : NGX_QUEUES_CAUSE_OTHER, &told->message);
+                            told->error == NGX_QUEUES_API_PROJECT_LIMIT
+                            ? NGX_QUEUES_CAUSE_PROJECT_FULL
+                            : told->error == NGX_QUEUES_API_UNAUTHENTICATED
+                              || told->error == NGX_QUEUES_API_PERMISSION_DENIED
+                            ? NGX_QUEUES_CAUSE_CREDENTIAL
+                            : NGX_QUEUES_CAUSE_OTHER, &told->message);
 }
 
 

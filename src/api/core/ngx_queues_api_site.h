@@ -96,6 +96,17 @@ ngx_uint_t ngx_queues_api_connection_header(ngx_str_t *name);
 void ngx_queues_api_header_latin1(ngx_queues_json_t *out, ngx_str_t *value);
 
 
+/*
+ * Counts a send that nginx rejects with an error page.  A direct call would be
+ * a cycle, so the module sets the hook.
+ */
+typedef void ngx_queues_api_error_page_hook_t(ngx_http_request_t *r,
+    const ngx_queues_api_surface_t *surface, ngx_uint_t status);
+
+ngx_queues_api_error_page_hook_t          ngx_queues_api_nginx_error_page;
+extern ngx_queues_api_error_page_hook_t  *ngx_queues_api_error_page_hook;
+
+
 #pragma GCC visibility pop
 
 

@@ -5,6 +5,10 @@
 #include "../../stat/ngx_queues_stat_traffic.h"
 
 
+/* ms without a response, after which a client that leaves has given up */
+#define NGX_QUEUES_GATE_PATIENCE  2000
+
+
 const char *
 ngx_queues_gate_rejection(ngx_queues_gate_t *gate,
     ngx_queues_gate_outcome_e outcome)
@@ -85,5 +89,11 @@ ngx_queues_gate_count_traffic(ngx_queues_gate_request_t *gated)
         ngx_queues_gate_count(gated, NGX_QUEUES_TRAFFIC_APPLICATION,
                               status >= NGX_HTTP_INTERNAL_SERVER_ERROR
                               ? "the upstream status was %ui" : NULL, status);
+
+    } else if (u && u->state
+               && ngx_current_msec - u->start_time >= NGX_QUEUES_GATE_PATIENCE)
+    {
+        ngx_queues_gate_count(gated, NGX_QUEUES_TRAFFIC_APPLICATION,
+                         "the client left before the application responded", 0);
     }
 }

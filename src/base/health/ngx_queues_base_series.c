@@ -57,7 +57,8 @@ ngx_queues_series_state(const ngx_queues_series_t *series, time_t now)
 
     /* one bad request is its sender's mistake, but a full project is not */
 
-    in_a_row = (series->cause == NGX_QUEUES_CAUSE_PROJECT_FULL) ? 1 : 3;
+    in_a_row = (series->cause == NGX_QUEUES_CAUSE_PROJECT_FULL
+                && age < NGX_QUEUES_SERIES_CURRENT) ? 1 : 3;
 
     if (ngx_queues_series_last(series, in_a_row) == in_a_row
         && age < (series->cause == NGX_QUEUES_CAUSE_SIGNATURE

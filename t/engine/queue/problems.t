@@ -93,7 +93,7 @@ scenario 'three failures and no success' => sub {
     is_deeply($_->{problems}, status()->{problems}, 'GetQueue and the metrics agree')
         for count_of($queue), named('metrics_queues', '', 1)->{queues}[0];
     minutes(20);
-    is(codes(), 'jobs_failing', 'the totals count while the retries wait');
+    is(codes(), 'jobs_failing', 'for as long as the retries wait');
     succeed(1);
     is(codes(), 'retrying', 'until a job succeeds');
 };
@@ -135,6 +135,31 @@ scenario 'the latest attempts' => sub {
     is(first_message(), '10 of the last 19 attempts failed.', 'nine attempts are too few');
     succeed(1);
     is(codes(), '', 'ten are enough');
+};
+
+scenario 'retries that wait for long' => sub {
+    succeed(40);
+    minutes(1);
+    fail_jobs(10);
+    minutes(8);
+    is(first_message(), '10 of the last 10 attempts failed.', 'earlier successes do not count');
+};
+
+scenario 'a job that is postponed after old failures' => sub {
+    add(1);
+    fail_next(0) for 1 .. 6;
+    ack($queue, 1, receive(), token());
+    minutes(7);
+    add(1);
+
+    my $id = receive();
+
+    f('report_failure', $queue, 1, token(), 7200, '-', $id);
+    is(codes(), 'retrying', 'is no failure');
+    minutes(65);
+    is(codes(), 'retrying', 'also an hour later');
+    advance(3360);
+    is(codes(), '', 'and no old backlog when it is due');
 };
 
 scenario 'without a history' => sub {
@@ -257,7 +282,9 @@ subtest 'dropped Pub/Sub messages' => sub {
     advance(1);
     subscribe('letters', 'dead');
     $time_out->();
-    is($state->(), '1 1', 'ten minutes later, with one');
+    is($state->(), '1 1 dead_letters', 'ten minutes later, with one');
+    advance(600);
+    is($state->(), '1 1', 'which also ends');
 };
 
 scenario 'the work budget' => sub {
