@@ -39,6 +39,8 @@ local STEP = 200                -- records removed together
 local MAX_STEPS = 25            -- per eviction
 local RENEWAL = 60000           -- ms between updates of the schedule and the deadline
 local EXPIRY_PAUSE = 1000       -- ms
+local CROWDED_CHECK = 10000     -- ms between checks of free memory
+local CROWDED_STEP = 1048576    -- bytes that one of them drops
 local TOTAL, REPLY = 'total', 'r'
 
 local renewed_at, remember_renewal = Lib.bounded_cache(2000)    -- by hash
@@ -203,8 +205,10 @@ end
 local function schedule(store, queue, due)
     local now, retention = Context.now(), FinishedStore.retention(queue)
 
+    due = due or now + min(retention, maxmemory < math.huge and CROWDED_CHECK or retention)
+
     call('ZADD', store.ages, 'NX', Lib.text(now), store.name)
-    try('ZADD', Project.agenda(store.root), 'LT', Lib.text(due or now + retention),
+    try('ZADD', Project.agenda(store.root), 'LT', Lib.text(due),
         FinishedStore.PREFIX .. store.name)
     Lifetime.set(store.root, store.hash, retention + Lib.DAY, store.index)
     remember_renewal(store.hash, now)
@@ -225,9 +229,8 @@ local function within(records, capacity)
 end
 
 
--- Returns the bytes that a project's records may take, now that so many are added.  If Redis
--- is crowded, new records replace old ones.  Otherwise those of many projects could fill it.
-local function capacity_for(root, bytes)
+-- Returns the project's cap, and updates free and maxmemory.
+local function read_cap()
     if math.abs(Context.now() - read_at) >= READING_LIFETIME or Memory.is_other_project(reader) then
         local _
 
@@ -235,7 +238,15 @@ local function capacity_for(root, bytes)
     end
 
     local limit = Context.limit and Context.limit.memory or math.huge
-    local capacity = min(MAX_BYTES, SHARE * min(maxmemory, limit))
+
+    return min(MAX_BYTES, SHARE * min(maxmemory, limit))
+end
+
+
+-- Returns the bytes that a project's records may take, now that so many are added.  If Redis
+-- is crowded, new records replace old ones.  Otherwise those of many projects could fill it.
+local function capacity_for(root, bytes)
+    local capacity = read_cap()
 
     free = free - bytes
 
@@ -382,6 +393,26 @@ function FinishedStore.retention_changed(queue)
 end
 
 
+-- Drops records if Redis is crowded.  A send cannot, because a full Redis does not run it.
+-- Returns the ms until the next check.
+local function give_way(root)
+    local spare = read_bytes(root, TOTAL) - read_cap() * CROWDED_PART
+
+    if maxmemory == math.huge then
+        return math.huge
+    end
+
+    if free <= 0 and spare > 0 and evict(root, min(spare, CROWDED_STEP)) > 0 then
+        read_at = 0
+        Context.spend(CROWDED_STEP)
+
+        return 0
+    end
+
+    return spare > 0 and CROWDED_CHECK or RENEWAL
+end
+
+
 -- Maintenance: removes expired records.  Returns when to come again, or nothing.
 function FinishedStore.expire(root, name, now)
     local store = open(root, name)
@@ -392,8 +423,9 @@ function FinishedStore.expire(root, name, now)
         return
     end
 
-    local retention = FinishedStore.retention(queue)
+    local retention, pause = FinishedStore.retention(queue), give_way(root)
     local _, count, oldest = remove_oldest(store, now - retention, math.huge)
 
-    return oldest and (count == STEP and now or max(oldest + retention, now + EXPIRY_PAUSE))
+    return oldest and (count == STEP and now
+                       or min(now + pause, max(oldest + retention, now + EXPIRY_PAUSE)))
 end

@@ -165,6 +165,26 @@ subtest 'a crowded Redis' => sub {
     ok((grep { $_ eq "$last->{id} a 1" } records_of($queue)), 'the newest are kept');
 };
 
+subtest 'Redis becomes crowded later' => sub {
+    my $queue = fresh_queue();
+
+    $r->call(qw/CONFIG SET maxmemory 40mb/);
+    advance(1);
+    reply_to($queue, 'x' x 150_000, start_jobs($queue, 10)) for 1 .. 4;
+
+    my $before = total();
+
+    advance(10);
+    tend();
+    is(total(), $before, 'records stay while there is room');
+    $r->call(SETRANGE => "filler$_", 2_000_000, 'x') for 1 .. 13;
+    advance(10);
+    tend();
+    $r->call(qw/CONFIG SET maxmemory 0/);
+    cmp_ok(total(), '<', $before / 2, 'then they give way, without a further ack');
+    is(hot($queue, 'fd') + records_of($queue), 40, 'and are counted');
+};
+
 for my $letters (qw/fh fx fb fo/) {
     for my $damage (['DEL'], [SET => 'x']) {
         my $queue = fresh_queue();
