@@ -234,14 +234,15 @@ end
 
 
 -- Whether more bytes would take the project above a share of its memory limit.
-function Quota.exceeds_share(root, bytes, share)
+-- The optional exempt is stored bytes that do not count.
+function Quota.exceeds_share(root, bytes, share, exempt)
     local limit, cost = Context.limit, bytes * ROUNDING
 
     if not limit.memory then
         return false
     end
 
-    local memory = limit.memory * share
+    local memory = limit.memory * share + (exempt or 0)
     local measured, recent = current_usage(root, limit, cost, memory)
 
     return measured + cost > memory or measured + recent + cost > memory * CEILING

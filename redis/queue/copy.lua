@@ -8,6 +8,7 @@ local Admission, Records = require('queue.admission'), require('queue.records')
 local Folders, Packing = require('backlog.folders'), require('backlog.packing')
 local StoredReply = require('replies.stored')
 local SendStandard = require('queue.send_standard')
+local FinishedStore = require('queue.finished_store')
 local match, abs = string.match, math.abs
 
 local SHARE = 0.5               -- of the project's limit, maxmemory and max_size
@@ -57,7 +58,9 @@ local function check_room(root, bytes, packing)
         return 'skipped the project is above half of its max_size'
     end
 
-    if Context.limit and Quota.exceeds_share(root, bytes, SHARE) then
+    if Context.limit and Quota.exceeds_share(root, bytes, SHARE)
+        and Quota.exceeds_share(root, bytes, SHARE, FinishedStore.project_bytes(root))
+    then
         return 'skipped the project is above half of its memory limit'
     end
 

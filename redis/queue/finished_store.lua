@@ -367,6 +367,11 @@ function FinishedStore.bytes(root, queue_id, generation)
 end
 
 
+function FinishedStore.project_bytes(root)
+    return read_bytes(root, TOTAL)
+end
+
+
 function FinishedStore.dropped(queue)
     return tonumber(call('HGET', queue.hot, 'fd')) or 0
 end

@@ -132,6 +132,21 @@ subtest 'one cap for the project' => sub {
     is(settle($busy, undef, receive_from($busy, 2)), '11', 'acks work in the full project');
 };
 
+subtest 'records leave an archive its share' => sub {
+    local $NgxQueues::Functions::limit = $LIMIT;
+
+    my ($queue, $archive) = (fresh_queue(), create('archive'));
+
+    for (1 .. 30) {
+        advance(1);
+        NgxQueues::Functions::send_by('send_standard', "q$queue", 0, { archive => "q$archive" },
+                                      'x' x 10_000, '');
+        reply_to($queue, 'x' x 20_000, receive_from($queue, 1));
+    }
+
+    is(count_of($archive)->{visible}, 30, 'every message has its copy');
+};
+
 subtest 'a full Redis' => sub {
     my $queue = fresh_queue();
 
