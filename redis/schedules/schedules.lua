@@ -215,7 +215,8 @@ Schedules.schedule_send = Queue.with_settings(function(_, args, queue,
     -- If the namesake has sent runs in between, that time is no gap.
     local is_covered = namesake and namesake.last_run > previous
 
-    ScheduleState.settle(state, args.run, not is_covered and args.previous_run or 0)
+    ScheduleState.settle(state, args.run, not is_covered and args.previous_run or 0, now,
+                         not is_covered and outcome == TOO_LATE)
     save(queue, args, state)
 
     return run_reply(outcome, state, namesake, previous)

@@ -83,9 +83,11 @@ end
 
 
 -- Settles the runs up to a time.  previous_run is the latest run before it, or 0.
-function ScheduleState.settle(state, time, previous_run)
-    local from, gaps = ScheduleState.settled(state, time), state.gaps
-    local gap, index = next_gap(state, time)
+-- If the last of them is_late, the gap includes it.
+function ScheduleState.settle(state, time, previous_run, now, is_late)
+    local from, gaps = ScheduleState.settled(state, now), state.gaps
+    local gap, index = next_gap(state, now)
+    local to = is_late and now or time
 
     if time <= from then
         return
@@ -98,8 +100,8 @@ function ScheduleState.settle(state, time, previous_run)
         state.through = time
     end
 
-    if previous_run > from and time - from > MIN_GAP then
-        gaps[#gaps + 1] = { from = from, to = time }
+    if (is_late or previous_run > from) and to - from > MIN_GAP then
+        gaps[#gaps + 1] = { from = from, to = to }
     end
 
     if #gaps > MAX_GAPS then
@@ -110,6 +112,6 @@ end
 
 -- A new timing starts with its next run.
 function ScheduleState.retime(state, timing, now)
-    ScheduleState.settle(state, now, 0)
+    ScheduleState.settle(state, now, 0, now)
     state.timing = timing
 end

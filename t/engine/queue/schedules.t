@@ -257,6 +257,18 @@ subtest 'a wrong clock' => sub {
     advance(3 * $DAY);
 };
 
+subtest 'a run that only a wrong clock made late' => sub {
+    my ($queue, $run) = (scheduled_queue(), now_s() + 80_000);
+    my $at = sub {
+        advance($run + $_[0] - now_s());
+
+        return offer($queue, run => $run, next_run => $run + 86_400, catch_up => 600);
+    };
+
+    is(join(', ', map { $at->($_) } 6400, 6400, -80_000, 1, 2, 6400),
+       'too late, not due, not due, sent, not due, not due', 'is sent once, at its time');
+};
+
 sub set_entry {
     my ($queue, $timing, $body) = @_;
 
