@@ -9,6 +9,7 @@ local FifoAck, Coalesce = require('fifo.ack'), require('lib.coalesce')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, AckStandard = require('lib.report'), require('queue.ack_standard')
 local Receipt, State = require('queue.receipt'), require('queue.state')
+local Limits = require('queue.limits')
 local new_list, find, rep = Lib.new_list, string.find, string.rep
 local concat = table.concat
 
@@ -179,7 +180,11 @@ local function ack_together(root, requests, first, known_queue, known_fields)
     local results = new_list(#requests * (has_several and 10 or 1))
     local receipts = new_list(#requests)
 
+    -- Each record reads its message.
+    local most = queue and queue.keeps_finished and Limits.page_size(queue)
+
     while request and not request[5] and request[2] == generation
+        and not (most and #results >= most)
         and add_receipt(receipts, request, 1, results)
     do
         request = requests[first + #receipts]
@@ -224,6 +229,10 @@ function Ack.handle_ack(root, requests, queue, fields)
         end
 
         index, queue = index + count, not is_outdated and queue
+
+        if requests[index] and Context.spent() then
+            break
+        end
     end
 
     return queue and true

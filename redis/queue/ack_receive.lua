@@ -51,7 +51,8 @@ function AckReceive.ack_receive(root, requests)
 
     local is_current = not acks[1] or Ack.handle_ack(root, acks, queue, fields)
 
-    if #acks < #requests then
+    -- If an ack is left for the next call, so are the receives.
+    if #acks < #requests and (not acks[1] or acks[#acks].reply) then
         Receive.handle_receive(root, { unpack(requests, #acks + 1) },
                                is_current and queue, is_current and fields)
     end

@@ -23,6 +23,12 @@ local function notify(queue, uuid)
 end
 
 
+local function text_of(state, count, origin, failure, attributes)
+    return concat({ state, Lib.text(Context.now()), count, origin, failure or '' }, ' ')
+           .. '\n' .. attributes
+end
+
+
 -- Returns the jobs of messages that are about to leave.  Without a state, they get no
 -- record.  The optional deliveries has their delivery records by id; a message without
 -- one is then in a batch.
@@ -34,6 +40,11 @@ function Finished.describe(queue, ids, state, failure, deliveries)
         local stream, entry_id = Entry.locate(queue, id)
         local entry = call('XRANGE', stream, entry_id, entry_id)[1]
 
+        -- The other ways to leave have counted the message.
+        if state == Finished.ACKNOWLEDGED then
+            Context.work = Context.work + Entry.size(entry)
+        end
+
         if entry then
             local fields = Lib.by_name(entry[2])
             local origin = Entry.origin(queue, id, fields.o)
@@ -44,9 +55,7 @@ function Finished.describe(queue, ids, state, failure, deliveries)
             jobs[#jobs + 1] = {
                 queue = queue, uuid = MessageId.message_uuid(origin), was_moved = fields.o,
                 sender_owns_reply = StoredReply.requested(fields.b, fields.a),
-                text = state and concat({ state, Lib.text(Context.now()), count,
-                                          fields.o or origin, failure or '' }, ' ')
-                                 .. '\n' .. attributes
+                text = state and text_of(state, count, fields.o or origin, failure, attributes)
             }
         end
     end
@@ -95,4 +104,16 @@ function Finished.read(queue, uuid)
 
     return state and { state = state, time = tonumber(time), count = count, origin = origin,
                        failure = failure, attributes = attributes }
+end
+
+
+-- Corrects the record of a job whose ack came after it was dead-lettered.
+function Finished.acknowledge_late(queue, uuid)
+    local record = Finished.read(queue, uuid)
+
+    if record then
+        Finished.record({ { queue = queue, uuid = uuid, was_moved = true,
+                            text = text_of(Finished.ACKNOWLEDGED, record.count, record.origin,
+                                           nil, record.attributes) } })
+    end
 end

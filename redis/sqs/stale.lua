@@ -72,10 +72,15 @@ local function delete_dead_letter(queue, id)
 
     Message.can_drop(target)
 
+    local job = queue.keeps_finished and Finished.describe(target, { entry_id })[1]
     local removed = Message.drop(target, target[Key.messages], { entry_id },
                                  { entry_id }, Finished.DELETED)
 
     Totals.lose(target, 'rd', removed)
+
+    if job then
+        Finished.acknowledge_late(queue, job.uuid)
+    end
 
     return removed > 0 and DONE or STALE
 end
