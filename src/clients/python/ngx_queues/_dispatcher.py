@@ -1,0 +1,139 @@
+"""One run of a worker: a single receive loop that fills all slots."""
+
+import math
+import time
+from typing import TYPE_CHECKING
+
+from ._errors import log
+from ._http import Json
+from ._lease import Lease
+from ._loop import Loop
+from ._messages import MAX_BATCH
+from ._slot import Slot
+from ._source import POLL_SECONDS, Source
+
+if TYPE_CHECKING:
+    from ._worker import Worker
+
+# After the shutdown deadline, polls and reports get this much longer.
+LAST_REPORTS_SECONDS = POLL_SECONDS + 1
+
+
+class Dispatcher:
+    def __init__(self, worker: "Worker", loop: Loop):
+        attempts = max(each.attempts for each in worker._policies.values())
+        self._worker = worker
+        self._loop = loop
+        self._sources = [
+            Source(loop, queue, weight, worker._visibility_seconds, attempts,
+                   self._assign) for queue, weight in worker._queues]
+        self._slots: list[Slot] = []
+        self._turn = 0.0
+        self._shutdown_at = math.inf
+
+    def run(self) -> None:
+        try:
+            while self._advance():
+                pipes = {slot.child.pipe.fileno(): slot
+                         for slot in self._slots if slot.child}
+                for descriptor in self._loop.wait(pipes) & pipes.keys():
+                    pipes[descriptor].read()
+        finally:
+            self._close(self._slots)
+        for source in self._sources:
+            if source.error:
+                raise source.error
+
+    def _advance(self) -> bool:
+        """Does all that is due. Returns whether the worker continues."""
+        is_stopping = self._worker._is_stopping or any(
+            source.error for source in self._sources)
+        if is_stopping:
+            self._shut_down()
+        for slot in self._slots:
+            slot.advance(is_stopping)
+        if not is_stopping:
+            self._resize()
+            self._receive()
+        for source in self._sources:
+            source.flush()
+        return not is_stopping or self._has_work()
+
+    def _shut_down(self) -> None:
+        if self._shutdown_at == math.inf:
+            log.info("Shutting down")
+            self._shutdown_at = time.monotonic() + self._worker._shutdown_seconds
+        if self._loop.has_passed(self._shutdown_at):
+            for slot in self._slots:
+                slot.release()
+
+    def _has_work(self) -> bool:
+        held = sum(len(source.receipts.leases) for source in self._sources)
+        if not self._loop.has_passed(self._shutdown_at + LAST_REPORTS_SECONDS):
+            return held > 0 or any(
+                source.wait_seconds is not None for source in self._sources)
+        if held:
+            log.warning("%d jobs could not be reported (they run again after "
+                        "their visibility timeout)", held)
+        return False
+
+    def _resize(self) -> None:
+        surplus = len(self._slots) - self._worker.concurrency
+        if surplus > 0:
+            self._close([each for each in self._slots
+                         if not each.leases][:surplus])
+        for _ in range(-surplus):
+            self._slots.append(Slot(self._loop, self._worker._functions))
+            self._loop.wake()
+
+    def _close(self, slots: list[Slot]) -> None:
+        for slot in slots:
+            if slot.child:
+                slot.child.pipe.close()  # so that they exit concurrently
+        deadline = time.monotonic() + 1
+        for slot in list(slots):
+            slot.close(max(deadline - time.monotonic(), 0))
+            self._slots.remove(slot)
+
+    def _free_slots(self) -> list[Slot]:
+        busy = sum(bool(slot.leases) for slot in self._slots)
+        return [slot for slot in self._slots if slot.is_free()
+                ][:max(self._worker.concurrency - busy, 0)]
+
+    def _receive(self) -> None:
+        """Asks one queue at a time, and leaves a poll open on empty ones."""
+        count = min(len(self._free_slots()), MAX_BATCH)
+        if not count:
+            for source in self._sources:
+                source.is_empty = False  # jobs can arrive before a slot is free
+            return
+        if any(source.wait_seconds == 0 for source in self._sources):
+            return
+        for source in sorted(self._sources, key=lambda each: each.turn):
+            if source.wait_seconds or not source.is_available():
+                continue
+            if source.receipts.is_reporting():
+                return  # a returned job must not lose its place
+            if source.is_empty or len(self._sources) == 1:
+                source.receive(count, POLL_SECONDS)
+            else:
+                source.receive(count, 0)
+                return
+
+    def _assign(self, source: Source, response: Json) -> None:
+        free = self._free_slots()
+        leases = self._worker._leases(response, self._worker._on_error)
+        source.receipts.add(leases)
+        groups: dict[object, list[Lease]] = {}
+        for lease in leases:
+            groups.setdefault(lease.fifo_group or lease, []).append(lease)
+
+        if source.weight:  # a queue earns no turns while it is empty
+            source.turn = self._turn = max(self._turn, source.turn)
+        for group in groups.values():
+            if free:
+                free.pop(0).leases = group
+                source.turn += len(group) / source.weight if source.weight else 0
+            else:
+                for lease in group:
+                    lease.release()

@@ -1,0 +1,40 @@
+"""Makes Django's ORM work in handlers, if the application has set it up."""
+
+import importlib
+import sys
+
+
+def is_set_up() -> bool:
+    registry = sys.modules.get("django.apps")
+    return bool(registry and registry.apps.ready)
+
+
+def set_up() -> None:
+    """A child that was not forked needs this before it imports a model."""
+    if not is_set_up():
+        importlib.import_module("django").setup()
+
+
+def close_before_fork() -> None:
+    """Processes that share a connection would read each other's rows."""
+    if not is_set_up():
+        return
+    for connection in importlib.import_module("django.db").connections.all():
+        connection.close()
+        if hasattr(connection, "close_pool"):
+            connection.close_pool()
+    for cache in importlib.import_module("django.core.cache").caches.all():
+        cache.close()
+
+
+def close_old_connections() -> None:
+    """Django does the same before and after each request."""
+    database = importlib.import_module("django.db")
+    database.reset_queries()
+    database.close_old_connections()
+
+
+async def close_old_async_connections() -> None:
+    """Asynchronous queries have a thread and connections of their own."""
+    asgiref = importlib.import_module("asgiref.sync")
+    await asgiref.sync_to_async(close_old_connections)()

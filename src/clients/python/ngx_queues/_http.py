@@ -1,0 +1,245 @@
+"""Requests to the broker, on connections that stay open."""
+
+import atexit
+import functools
+import http.client
+import json
+import os
+import random
+import re
+import select
+import socket
+import ssl
+import time
+import urllib.parse
+import weakref
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from ._errors import QueuesError, is_temporary
+
+Json = dict[str, Any]
+
+CONNECT_SECONDS = 3
+RESPONSE_SECONDS = 10
+RETRY_SECONDS = 10
+# A NAT gateway can drop an idle connection without notice.
+IDLE_SECONDS = 60
+
+to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False,
+                           ensure_ascii=False).encode
+
+
+def encode(value: Any) -> bytes:
+    # A lone surrogate, as in a file name, becomes a JSON escape.
+    return to_json(value).encode(errors="backslashreplace")
+
+
+def environment(name: str) -> str:
+    return os.environ.get(name, "").strip()
+
+
+class Origin(NamedTuple):
+    host: str
+    port: int
+    uses_tls: bool
+    ca: str | None
+
+
+_sockets: weakref.WeakSet[socket.socket] = weakref.WeakSet()
+_idle: dict[Origin, list[tuple[socket.socket, float]]] = {}
+
+
+def _close_all() -> None:
+    sockets = list(_sockets)
+    _idle.clear()
+    for sock in sockets:
+        if sock.fileno() >= 0:
+            os.close(sock.detach())  # close() would wait for open responses
+
+
+os.register_at_fork(after_in_child=_close_all)
+atexit.register(_close_all)
+
+
+@functools.cache
+def _tls_context(ca: str | None) -> ssl.SSLContext:
+    return ssl.create_default_context(cafile=ca)
+
+
+def _reuse(origin: Origin) -> socket.socket | None:
+    while True:
+        try:
+            sock, since = _idle[origin].pop()  # atomic, so threads can share
+        except LookupError:
+            return None
+        hang_up = select.poll()
+        hang_up.register(sock, select.POLLIN)
+        if time.monotonic() - since < IDLE_SECONDS and not hang_up.poll(0):
+            return sock
+        sock.close()
+
+
+def _connect(origin: Origin) -> socket.socket:
+    sock = socket.create_connection((origin.host, origin.port), CONNECT_SECONDS)
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    if origin.uses_tls:
+        sock = _tls_context(origin.ca).wrap_socket(
+            sock, server_hostname=origin.host)
+    _sockets.add(sock)
+    return sock
+
+
+def backoff(failures: int, error: QueuesError) -> float:
+    seconds = min(0.2 * (1 << min(failures, 6)), 5) * random.uniform(0.5, 1)
+    return max(seconds, min(error._retry_after, 60))
+
+
+class Client:
+    """The broker's address and the credential."""
+
+    def __init__(self, url: str | None, key: str | None, ca: str | None):
+        url = url or environment("QUEUES_URL")
+        # Neither error quotes its input, which could be the key.
+        if not (re.fullmatch(r"https?://[^/@?#]+[^?#]*", url)
+                and re.fullmatch("[!-~]+", url)):
+            raise ValueError("Set url or QUEUES_URL to the broker's URL, such "
+                             "as https://queues.example.com, without "
+                             "credentials or a query")
+        key = key or environment("QUEUES_KEY")
+        if not key and (key_file := environment("QUEUES_KEY_FILE")):
+            key = re.sub("(?m)^# .*", "", Path(key_file).read_text())
+        self._key = key.strip()
+        if not re.fullmatch("[!-~]*", self._key):
+            raise ValueError("The key must be one word of printable ASCII")
+
+        self._url = urllib.parse.urlsplit(url.rstrip("/"))
+        uses_tls = self._url.scheme == "https"
+        self.origin = Origin(
+            self._url.hostname or "",
+            self._url.port or (443 if uses_tls else 80),
+            uses_tls, ca or environment("QUEUES_CACERT") or None)
+        if uses_tls:
+            _tls_context(self.origin.ca)  # report an unreadable file now
+
+    def format_request(self, method: str, path: str, body: Json | None,
+                       idempotency_key: str | None) -> bytes:
+        if not re.fullmatch("[A-Z]+ [!-~]+", f"{method} {path}"):
+            raise ValueError(f"{method!r} {path!r} must be an upper-case "
+                             "method and a percent-encoded path")
+        content = b"" if body is None else encode(body)
+        head = (f"{method} {self._url.path}{path} HTTP/1.1\r\n"
+                f"Host: {self._url.netloc}\r\n"
+                "User-Agent: ngx-queues-python\r\n"
+                "Content-Type: application/json\r\n"
+                f"Content-Length: {len(content)}\r\n")
+        if self._key:
+            head += f"Authorization: Bearer {self._key}\r\n"
+        if idempotency_key:
+            head += f"Idempotency-Key: {idempotency_key}\r\n"
+        return head.encode() + b"\r\n" + content
+
+    def redact(self, text: str) -> str:
+        """A proxy's error can quote the request's headers."""
+        return text.replace(self._key, "[key]") if self._key else text
+
+    def request(self, method: str, path: str, body: Json | None = None, *,
+                idempotency_key: str | None = None, wait_seconds: float = 0,
+                retry_seconds: float = RETRY_SECONDS) -> Json:
+        deadline = 0.0
+        failures = 0
+        while True:
+            try:
+                return Exchange(self, method, path, body, wait_seconds,
+                                idempotency_key).finish()
+            except QueuesError as error:
+                deadline = deadline or time.monotonic() + retry_seconds
+                remaining = deadline - time.monotonic()
+                if not is_temporary(error) or remaining <= 0:
+                    raise
+                time.sleep(min(backoff(failures, error), remaining))
+                failures += 1
+
+
+class Exchange:
+    """A request that was sent. One thread can poll several for responses."""
+
+    def __init__(self, client: Client, method: str, path: str,
+                 body: Json | None, wait_seconds: float = 0,
+                 idempotency_key: str | None = None):
+        request = client.format_request(method, path, body, idempotency_key)
+        self._client = client
+        self._name = f"{method} {path}"
+        self._timeout = wait_seconds + RESPONSE_SECONDS
+        try:
+            self._socket = _reuse(client.origin) or _connect(client.origin)
+        except OSError as error:
+            raise self._connection_error(error) from error
+        self._response = http.client.HTTPResponse(self._socket, method=method)
+        try:
+            self._socket.settimeout(self._timeout)
+            self._socket.sendall(request)
+        except OSError as error:
+            raise self.abort(error) from error
+        self.deadline = time.monotonic() + self._timeout
+
+    def fileno(self) -> int:
+        return self._socket.fileno()
+
+    def has_response(self) -> bool:
+        """A readable TLS socket may have received only a session ticket."""
+        if not self._client.origin.uses_tls:
+            return True
+        self._socket.setblocking(False)
+        try:
+            self._response.fp.peek(1)
+        except OSError as error:
+            return not isinstance(error, ssl.SSLWantReadError)
+        finally:
+            self._socket.settimeout(self._timeout)
+        return True
+
+    def finish(self) -> Json:
+        response = self._response
+        try:
+            response.begin()
+            content = response.read()
+        except (OSError, http.client.HTTPException) as error:
+            raise self.abort(error) from error
+        if response.will_close:
+            self.close()
+        else:
+            _idle.setdefault(self._client.origin, []).append(
+                (self._socket, time.monotonic()))
+
+        try:
+            body = json.loads(content or "{}")
+        except ValueError:
+            body = None
+        if isinstance(body, dict) and response.status < 300:
+            return body
+        if not (isinstance(body, dict) and isinstance(body.get("error"), str)):
+            body = {"error": "invalid_response",
+                    "message": f"{response.reason}. This response is not from "
+                               "the Queues API; check the URL and any proxy."}
+        failure = QueuesError(
+            self._client.redact(f"{self._name}: {response.status} "
+                                f"{body['error']}: {body.get('message')}"),
+            response.status, body["error"], body.get("field"))
+        if (seconds := response.getheader("Retry-After", "")).isdecimal():
+            failure._retry_after = int(seconds)
+        raise failure
+
+    def close(self) -> None:
+        self._response.close()
+        self._socket.close()
+
+    def abort(self, cause: Exception) -> QueuesError:
+        self.close()
+        return self._connection_error(cause)
+
+    def _connection_error(self, cause: Exception) -> QueuesError:
+        host, port, *_ = self._client.origin
+        return QueuesError(self._client.redact(
+            f"{self._name}: no response from {host}:{port}: {cause}"),
+            code="connection_failed")

@@ -1,0 +1,173 @@
+"""A received job, and the report that each outcome leads to."""
+
+import datetime
+import json
+import random
+import re
+import time
+from collections.abc import Callable, Mapping
+
+from ._errors import (MAX_ATTEMPTS, MAX_DELAY_SECONDS, PermanentError,
+                      QueuesError, log)
+from ._handlers import Job, Outcome, Policy
+from ._http import Json
+from ._messages import job_name
+
+OnError = Callable[[BaseException, Job], object]
+
+MAX_REASON_BYTES = 1_000
+NO_HANDLER_DELAY_SECONDS = 60
+NO_HANDLER_LIMIT_SECONDS = 3_600
+
+
+class Lease:
+    """When the job has ended, `route` and `entry` are its report."""
+
+    def __init__(self, message: Json, keeps_result: bool,
+                 policies: Mapping[str, Policy], on_error: OnError):
+        name = job_name(message)
+        self._message = message
+        self._keeps_result = keeps_result
+        self._on_error = on_error
+        self._has_handler = name in policies
+        self.policy = policies.get(name) or Policy()
+        self._attempts = self.policy.attempts
+        given = message["attributes"].get("job.attempts", "")
+        if re.fullmatch("[1-9][0-9]*", given) and int(given) <= MAX_ATTEMPTS:
+            self._attempts = int(given)
+
+        attempt = message["receiveCount"]
+        self.job = Job(message["messageId"], name, None, message["attributes"],
+                       attempt, attempt >= self._attempts)
+        self.handle: str = message["receiptHandle"]
+        self.fifo_group = message["groupId"] if "seq" in message else None
+        self.route = ""  # below /v1/receipts
+        self.entry: Json = {}
+        self.renewed_at = time.monotonic()
+        # A heartbeat that overtook a failure report would cancel its backoff,
+        # so a job is in only one request at a time.
+        self.is_in_request = False
+        self.is_held = True
+        self.is_acknowledged = False
+
+    def prepare(self) -> bool:
+        """Returns whether the job can run. Otherwise it has ended."""
+        job = self.job
+        try:
+            job.data = json.loads(self._message["body"])
+        except (ValueError, RecursionError) as cause:
+            error = PermanentError(f"the body is not JSON: {cause}")
+            error.__cause__ = cause
+            self.fail(error)
+            return False
+
+        if not self._has_handler:
+            missing = LookupError(f"this worker has no handler for {job.name}")
+            if self._age_seconds() < NO_HANDLER_LIMIT_SECONDS:
+                self.release(NO_HANDLER_DELAY_SECONDS)
+                self.notify(missing)
+            else:
+                self.fail(missing)
+        elif job.attempt > self._attempts + 1:  # one receive may have been lost
+            self.fail(PermanentError(
+                f"received {job.attempt} times; its workers crashed or stalled"))
+        return not self.route
+
+    def end(self, outcome: Outcome) -> None:
+        if outcome.postpone_seconds is not None:
+            self.release(outcome.postpone_seconds)
+        elif not outcome.succeeded:
+            self._report_failure(outcome)
+        elif self._keeps_result and outcome.error:
+            self._drop_result(outcome.error)
+        elif self._keeps_result and outcome.result is not None:
+            self._report("reply", status=200, body=outcome.result)
+        else:
+            self._report("ack")
+
+    def fail(self, error: Exception) -> None:
+        self._report_failure(Outcome.failure(error))
+
+    def release(self, seconds: int = 0) -> None:
+        self._report("visibility", visibilityTimeoutSeconds=seconds,
+                     attempted=False)
+
+    def confirm(self, code: str | None, visibility_seconds: int) -> None:
+        """Takes the report's result. If the job is held, another one is due."""
+        if code == "no_dead_letter_queue":
+            self._report("visibility", reason=self.entry["reason"],
+                         visibilityTimeoutSeconds=MAX_DELAY_SECONDS)
+            self.notify(QueuesError(
+                "The queue has no dead-letter queue, so the job returns in 12 "
+                "hours; give the queue a redrive_policy", code=code))
+        elif code == "reply_too_large" and self.entry["status"] == 200:
+            self._drop_large_result("the queue's max_message_bytes")
+        elif code:
+            self.lose(code, visibility_seconds)
+        else:
+            self.is_held = False
+            self.is_acknowledged = self.route in ("ack", "reply")
+
+    def reject(self, error: QueuesError) -> None:
+        """Takes the error of a report that cannot succeed as it is."""
+        if error.status == 413 and self.entry.get("status") == 200:
+            self._drop_large_result("nginx's client_max_body_size")
+        else:
+            self.is_held = False
+            self.notify(error)
+
+    def lose(self, code: str, visibility_seconds: int) -> None:
+        self.is_held = False
+        seconds = time.monotonic() - self.renewed_at
+        # A handle that is stale within the timeout belongs to a deleted job.
+        if code != "receipt_handle_stale" or seconds >= visibility_seconds:
+            self.notify(QueuesError(
+                f"The job was lost {seconds:.0f} seconds after its last "
+                f"heartbeat ({code}), and may run again", code=code))
+
+    def notify(self, error: BaseException) -> None:
+        try:
+            self._on_error(error, self.job)
+        except Exception:
+            log.exception("on_error failed for job %s", self.job.id)
+
+    def _age_seconds(self) -> float:
+        since = datetime.datetime.strptime(self._message["firstReceivedAt"],
+                                           "%Y-%m-%dT%H:%M:%S%z")
+        return time.time() - since.timestamp()
+
+    def _report(self, route: str, **fields: object) -> None:
+        self.route = route
+        self.entry = {"receiptHandle": self.handle, **fields}
+
+    def _report_failure(self, outcome: Outcome) -> None:
+        reason = _shorten(f"{self.job.name}: {outcome.reason}")
+        if outcome.is_permanent or self.job.is_last_attempt:
+            self._report("dead-letter", reason=reason)
+        else:
+            delay = self.policy.delays_seconds[:self.job.attempt][-1]
+            self._report("visibility", reason=reason, visibilityTimeoutSeconds=(
+                min(round(delay * random.uniform(0.8, 1.2)),
+                    MAX_DELAY_SECONDS)))
+        assert outcome.error is not None
+        self.notify(outcome.error)
+
+    def _drop_large_result(self, limit: str) -> None:
+        size = len(self.entry["body"].encode())
+        self._drop_result(ValueError(
+            f"the result is too large: {size} bytes exceed {limit}"))
+
+    def _drop_result(self, error: BaseException) -> None:
+        self._report("reply", status=500, body=_shorten(str(error)))
+        self.notify(error)
+
+
+def report_body(leases: list[Lease]) -> Json:
+    if leases[0].route == "ack":
+        return {"receiptHandles": [lease.handle for lease in leases]}
+    return {"entries": [lease.entry for lease in leases]}
+
+
+def _shorten(text: str) -> str:
+    return (text.encode(errors="replace")[:MAX_REASON_BYTES]
+            .decode(errors="ignore"))

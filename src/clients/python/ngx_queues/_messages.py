@@ -1,0 +1,85 @@
+"""Translates between jobs and the API's messages."""
+
+import datetime
+import hashlib
+import re
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, TypeVar
+
+from ._errors import MAX_ATTEMPTS, check_integer, check_name
+from ._http import Json, encode
+
+T = TypeVar("T")
+
+MAX_BATCH = 10
+MAX_BATCH_BYTES = 512 * 1024  # half of nginx's default client_max_body_size
+
+
+def _rename(value: Any, convert: Callable[[str], str]) -> Any:
+    if isinstance(value, (list, tuple)):
+        return [_rename(each, convert) for each in value]
+    if not isinstance(value, Mapping):
+        return value
+    return {convert(name): each if name in ("attributes", "headers")
+            else _rename(each, convert) for name, each in value.items()}
+
+
+def camel_case(fields: Mapping[str, Any]) -> Json:
+    return dict(_rename(fields, lambda name: re.sub(
+        "_(.)", lambda match: match[1].upper(), name)))
+
+
+def snake_case(fields: Json) -> Json:
+    return dict(_rename(
+        fields, lambda name: re.sub("(?=[A-Z])", "_", name).lower()))
+
+
+def job_key(key: str) -> str:
+    if not isinstance(key, str):
+        raise TypeError(f"A job key must be a string, not {key!r}")
+    if re.fullmatch("[ -~]{0,128}", key):
+        return key
+    return hashlib.sha256(key.encode(errors="surrogateescape")).hexdigest()
+
+
+def job_name(message: Json) -> str:
+    attributes = message["attributes"]
+    return str(attributes.get("job.name") or attributes.get("ezgh.schedule")
+               or "default")
+
+
+def new_message(name: str, data: Any = None, *, attempts: int | None = None,
+                attributes: Mapping[str, str] | None = None,
+                **options: Any) -> Json:
+    check_name("job", name)
+    if "body" in options:
+        raise TypeError("A job has no option body; pass it as data")
+    message = camel_case(options)
+    message["body"] = encode(data).decode()
+    message["attributes"] = {**(attributes or {}), "job.name": name}
+    if attempts is not None:
+        check_integer("attempts", attempts, 1, MAX_ATTEMPTS)
+        message["attributes"]["job.attempts"] = str(attempts)
+    if message.get("key") is not None:
+        message["key"] = job_key(message["key"])
+    if isinstance(due := message.get("deliverAt"), datetime.datetime):
+        if due.utcoffset() is None:
+            raise ValueError("deliver_at must have a time zone")
+        message["deliverAt"] = due.isoformat()
+    return message
+
+
+def batches(items: list[T], entry: Callable[[T], Json]) -> Iterator[list[T]]:
+    """Splits the items so that the entries of each part fit in one request."""
+    batch: list[T] = []
+    batch_bytes = 0
+    for item in items:
+        size = len(encode(entry(item)))
+        if batch and (len(batch) == MAX_BATCH
+                      or batch_bytes + size > MAX_BATCH_BYTES):
+            yield batch
+            batch, batch_bytes = [], 0
+        batch.append(item)
+        batch_bytes += size
+    if batch:
+        yield batch

@@ -1,0 +1,263 @@
+"""Sends jobs, reads their state, and creates and configures their queue."""
+
+import contextlib
+import functools
+import json
+import math
+import os
+import re
+import time
+import urllib.parse
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ._errors import (MAX_ATTEMPTS, JobError, QueuesError, check_name,
+                      check_number, log)
+from ._http import RETRY_SECONDS, Client, Json, environment
+from ._messages import (batches, camel_case, job_key, job_name, new_message,
+                        snake_case)
+
+DAY = 86_400
+MAX_WAIT_SECONDS = 20
+NOT_FOUND = ("message_not_found", "queue_not_found")
+
+
+class Queue:
+    """A queue of jobs. Threads and forked processes can share it.
+
+    `settings` are the API's queue fields in snake case. `url`, `key`, `project`
+    and the file `ca` default to queuectl's environment variables.
+    """
+
+    def __init__(self, name: str, *, url: str | None = None,
+                 key: str | None = None, project: str | None = None,
+                 ca: str | None = None, idempotency: bool = True,
+                 **settings: Any):
+        check_name("queue", name)
+        if not re.fullmatch(r"[A-Za-z0-9_-]+(\.fifo)?", name):
+            raise ValueError(f"The queue name {name!r} may contain only "
+                             "letters, digits, _, - and a final .fifo")
+        self.name = name
+        self._connection = url, key, ca
+        self._project = project
+        self._idempotency = idempotency
+        self._settings = camel_case(settings)
+
+    def __repr__(self) -> str:
+        return f"Queue({self.name!r})"
+
+    def send(self, name: str, data: Any = None, **options: Any) -> Json:
+        """Returns the API's entry, which has the `message_id`.
+
+        `options` are the API's message fields in snake case, and `attempts`.
+        """
+        return self._send(new_message(name, data, **options))[0]
+
+    def send_many(self, jobs: Iterable[Mapping[str, Any]]) -> list[Json]:
+        """Each job has the arguments of `send()`. This is not atomic."""
+        sent: list[Json] = []
+        try:
+            for batch in list(batches([new_message(**job) for job in jobs],
+                                      lambda message: message)):
+                sent += self._send({"messages": batch})
+        except QueuesError as error:
+            def renumber(text: str) -> str:
+                return re.sub(r"(?<=messages\[)\d+",
+                              lambda at: str(len(sent) + int(at[0])), text)
+
+            error.sent = sent
+            error.field = error.field and renumber(error.field)
+            error.args = (f"{renumber(str(error))} "
+                          f"(the first {len(sent)} jobs were stored)",)
+            raise
+        return sent
+
+    def get(self, id: str) -> Json | None:
+        """Returns the job's message or record, or None if there is neither."""
+        return self._get(id, 0)
+
+    def result(self, id: str, *, timeout_seconds: float = 60) -> Any:
+        """Waits for the job. Returns its handler's value or raises JobError."""
+        check_number("timeout_seconds", timeout_seconds, 0)
+        deadline = time.monotonic() + timeout_seconds
+        remaining = timeout_seconds
+        while True:
+            job = self._get(id, math.ceil(min(remaining, MAX_WAIT_SECONDS)))
+            if job is None:
+                raise JobError(f"Job {id} is not in the queue {self.name}, and "
+                               "has no record; see finished_retention_seconds")
+            if "finished_at" in job:
+                return _result_of(job)
+            remaining = deadline - time.monotonic()
+            if remaining < 0.1:
+                raise JobError(f"Job {id} is still {job['state']} after "
+                               f"{timeout_seconds} seconds",
+                               job["state"], job.get("last_failure"))
+            time.sleep(0.1)  # a busy node ends a wait immediately
+
+    def cancel(self, id: str | None = None, *, key: str | None = None) -> bool:
+        """Deletes a job, or all jobs of a key. Returns whether any existed."""
+        if (id is None) == (key is None):
+            raise TypeError("cancel() takes either an id or a key")
+        if key is None:
+            return self._request_found("DELETE", _message_path(id)) is not None
+
+        existed = False
+        while response := self._request_found(
+                "POST", "/messages/delete", {"keys": [job_key(key)]}):
+            existed |= response["deleted"] > 0
+            received = [entry["messageId"] for entry in response["failed"]
+                        if "messageId" in entry]
+            if not received:
+                break
+            existed |= self.cancel(received[0])
+        return existed
+
+    def request(self, method: str, path: str = "",
+                body: Json | None = None) -> Any:
+        """Makes a request below the queue's URL, with the API's own JSON."""
+        if path[:1] not in ("", "/", "?"):
+            raise ValueError(f"The path {path!r} must start with / or ?")
+        if method == "DELETE":
+            return self._request(method, path, body) or None
+        return self._request_creating(method, path, body) or None
+
+    def configure(self) -> None:
+        """Applies the settings to the queue, and logs each change."""
+        self._update(self._request_creating("GET", ""), self._settings)
+
+    # These wait for the first request, so an import needs no environment.
+
+    @functools.cached_property
+    def _client(self) -> Client:
+        return Client(*self._connection)
+
+    @functools.cached_property
+    def _queues_path(self) -> str:
+        names = re.fullmatch("([A-Za-z0-9_-]+)/([A-Za-z0-9_-]+)",
+                             self._project or environment("QUEUES_PROJECT"))
+        if not names:
+            raise ValueError("Set project or QUEUES_PROJECT to "
+                             "ORGANIZATION/PROJECT, such as acme/shop")
+        return f"/v1/organizations/{names[1]}/projects/{names[2]}/queues"
+
+    @property
+    def _path(self) -> str:
+        return f"{self._queues_path}/{self.name}"
+
+    def _request(self, method: str, path: str, body: Json | None = None,
+                 **options: Any) -> Json:
+        return self._client.request(method, self._path + path, body, **options)
+
+    def _request_found(self, method: str, path: str, body: Json | None = None,
+                       wait_seconds: int = 0) -> Json | None:
+        try:
+            return self._request(method, path, body, wait_seconds=wait_seconds)
+        except QueuesError as error:
+            if error.code not in NOT_FOUND:
+                raise
+        return None
+
+    def _request_creating(self, method: str, path: str,
+                          body: Json | None = None, **options: Any) -> Json:
+        try:
+            return self._request(method, path, body, **options)
+        except QueuesError as error:
+            if error.code != "queue_not_found":
+                raise
+        self._create(options.get("retry_seconds", RETRY_SECONDS))
+        return self._request(method, path, body, **options)
+
+    def _send(self, body: Json) -> list[Json]:
+        response = self._request_creating(
+            "POST", "/messages", body,
+            idempotency_key=os.urandom(16).hex() if self._idempotency else None)
+        return [snake_case(entry) for entry in response["messages"]]
+
+    def _get(self, id: str, wait_seconds: int) -> Json | None:
+        message = self._request_found(
+            "GET", f"{_message_path(id)}?waitSeconds={wait_seconds}",
+            wait_seconds=wait_seconds)
+        if message is None:
+            return None
+        job = {**snake_case(message), "name": job_name(message)}
+        if job["state"] == "inFlight" and job.get("next_attempt_at"):
+            job["state"] = "retrying"
+        with contextlib.suppress(KeyError, ValueError):
+            job["data"] = json.loads(job["body"])
+        with contextlib.suppress(KeyError, ValueError):
+            if job["reply"]["status"] < 300:
+                job["result"] = json.loads(job["reply"]["body"])
+        return job
+
+    def _create(self, retry_seconds: float) -> None:
+        base, fifo, _ = self.name.partition(".fifo")
+        dead_name = f"{base}-dead{fifo}"
+        queue = {"name": self.name, "kind": "fifo" if fifo else "standard",
+                 "retentionSeconds": 400 * DAY, "redrivePolicy": {},
+                 **self._settings}
+        queues = [queue]
+        if queue["redrivePolicy"] is not None:
+            queue["redrivePolicy"] = policy = {
+                "deadLetterQueueId": dead_name, "onExpiry": "deadLetter",
+                "maxReceiveCount": MAX_ATTEMPTS, **queue["redrivePolicy"]}
+            if policy["deadLetterQueueId"] == dead_name:
+                queues.insert(0, {"name": dead_name, "kind": queue["kind"],
+                                  "retentionSeconds": 30 * DAY})
+        for fields in queues:
+            try:
+                self._client.request("POST", self._queues_path, fields,
+                                     retry_seconds=retry_seconds)
+                log.info("Created the queue %s", fields["name"])
+            except QueuesError as error:
+                if error.status == 403:
+                    raise QueuesError(
+                        f"The queue {self.name} does not exist, and cannot be "
+                        f"created: {error}", 404, "queue_not_found") from error
+                if error.code != "queue_exists":
+                    raise
+
+    def _update(self, current: Json, settings: Json,
+                retry_seconds: float = RETRY_SECONDS) -> Json:
+        """Returns the queue's settings afterwards."""
+        changes = {name: value for name, value in settings.items()
+                   if current.get(name) != value}
+        if not changes:
+            return current
+        if policy := changes.get("redrivePolicy"):
+            changes["redrivePolicy"] = {
+                **(current.get("redrivePolicy") or {}), **policy}
+        updated = self._request("PATCH", "", changes,
+                                retry_seconds=retry_seconds)
+        for name in changes:
+            before, after = _shown(current, name), _shown(updated, name)
+            if before != after:
+                log.info("Queue %s: changed %s from %s to %s",
+                         self.name, name, before, after)
+        return updated
+
+
+def _message_path(id: str | None) -> str:
+    if not isinstance(id, str) or not id.strip("."):
+        raise TypeError(f"A job's id must be its message_id, not {id!r}")
+    # nginx decodes %2F before it routes, so it must not see a slash either way.
+    return "/messages/" + urllib.parse.quote(id.replace("/", "%2F"))
+
+
+def _result_of(job: Json) -> Any:
+    failure = job.get("last_failure")
+    if job["state"] == "acknowledged":
+        if "result" in job or "reply" not in job:
+            return job.get("result")
+        failure = job["reply"]["body"]
+    raise JobError(f"Job {job['message_id']} has no result ({job['state']})"
+                   + (f": {failure}" if failure else ""), job["state"], failure)
+
+
+def _shown(queue: Json, name: str) -> str:
+    value = queue.get(name)
+    if name == "schedules":
+        value = [{field: each for field, each in schedule.items()
+                  if field not in ("nextRunAt", "lastRunAt", "overdueSince")}
+                 for schedule in value or []]
+    return json.dumps(value)
