@@ -1,0 +1,128 @@
+"use strict"
+
+// Single HTTP requests. fetch() would take several times the CPU.
+
+const { readFileSync } = require("node:fs")
+const http = require("node:http")
+const https = require("node:https")
+const { urlToHttpOptions } = require("node:url")
+const { QueuesError } = require("./errors")
+
+/** @typedef {{ waitSeconds?: number, idempotencyKey?: string }} RequestOptions */
+
+const TIMEOUT_SECONDS = 10
+
+// All queues share these pools. An idle socket does not keep the process alive.
+const POOL = { keepAlive: true, timeout: TIMEOUT_SECONDS * 1000 }
+const TRANSPORTS = new Map([
+  ["http:", { request: http.request, agent: new http.Agent(POOL) }],
+  ["https:", { request: https.request, agent: new https.Agent(POOL) }],
+])
+
+/** @param {string} name */
+const variable = (name) => process.env[name]?.trim() || undefined
+
+/** @param {string} name */
+function fileIn(name) {
+  const path = variable(name)
+  try {
+    return path && readFileSync(path, "utf8")
+  } catch (error) {
+    // No cause: it shows the path, which may be a misplaced key.
+    throw new Error(`cannot read the file in ${name}: ${/** @type {NodeJS.ErrnoException} */ (error).code}`)
+  }
+}
+
+/** @param {string | undefined} text @returns {any} undefined if the text is not JSON */
+function parseJson(text) {
+  try {
+    return text ? JSON.parse(text) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** @param {string} label @param {http.IncomingMessage} response @param {any} body */
+function responseError(label, { statusCode: status, headers }, body) {
+  const { error: code, message, field } = typeof body?.error === "string" ? body : {
+    error: status === 413 ? "request_too_large" : "invalid_response",
+    message: "The response is not from the Queues API; check the URL and nginx's error log.",
+    field: null,
+  }
+  const retryAfterSeconds = Number(headers["retry-after"])
+  return new QueuesError(`${label}: ${status} ${code}: ${message}`, { status, code, field, retryAfterSeconds })
+}
+
+class Connection {
+  #transport
+  #target
+  #origin
+  #prefix
+  /** @type {http.OutgoingHttpHeaders} */
+  #headers = { "Content-Type": "application/json" }
+
+  /** @param {import("..").ConnectionOptions} options */
+  constructor({
+    url = variable("QUEUES_URL") ?? "",
+    project = variable("QUEUES_PROJECT") ?? "",
+    key = variable("QUEUES_KEY") ?? fileIn("QUEUES_KEY_FILE")?.replace(/^# .*/gm, ""),
+    ca = fileIn("QUEUES_CACERT"),
+  }) {
+    const parsed = URL.canParse(url) ? new URL(url) : undefined
+    const transport = parsed && TRANSPORTS.get(parsed.protocol)
+    if (!transport || parsed.username || parsed.password || parsed.search) {
+      throw new TypeError('set QUEUES_URL or the option "url" to an http or https URL without credentials or a query')
+    }
+    if (!/^[\w-]{1,64}\/[\w-]{1,64}$/.test(project)) {
+      throw new TypeError('set QUEUES_PROJECT or the option "project" to ORGANIZATION/PROJECT')
+    }
+    if (key && !/^\s*[!-~]+\s*$/.test(key)) throw new TypeError("the API key must be printable ASCII without spaces")
+    if (key) this.#headers.Authorization = `Bearer ${key.trim()}`
+
+    const { hostname, port } = urlToHttpOptions(parsed)
+    this.#transport = transport
+    this.#target = { hostname, port, ca: ca && Buffer.from(ca).toString() }
+    this.#origin = parsed.origin
+    this.#prefix = parsed.pathname.replace(/\/+$/, "")
+    this.queuesPath = `/v1/organizations/${project.replace("/", "/projects/")}/queues`
+  }
+
+  /**
+   * @param {string} method @param {string} route @param {object | string} [body] @param {RequestOptions} [options]
+   * @returns {Promise<any>}
+   */
+  request(method, route, body, { waitSeconds = 0, idempotencyKey } = {}) {
+    return new Promise((resolve, reject) => {
+      const json = body && typeof body === "object" ? JSON.stringify(body) : body
+      const path = this.#prefix + route
+      const label = `${method} ${this.#origin}${path}`
+      const headers = idempotencyKey ? { ...this.#headers, "Idempotency-Key": idempotencyKey } : this.#headers
+      const { hostname, port, ca } = this.#target
+
+      /** @param {NodeJS.ErrnoException} cause */
+      const fail = (cause) => {
+        clearTimeout(timer)
+        reject(new QueuesError(`${label}: ${cause.message || cause.code}`, { code: "connection_failed", cause }))
+      }
+      const request = this.#transport.request({ hostname, port, ca, agent: this.#transport.agent, method, path, headers })
+      const seconds = TIMEOUT_SECONDS + waitSeconds
+      // If the event loop was blocked, the response may be waiting: read it first.
+      const timer = setTimeout(() => setImmediate(() => {
+        request.destroy(new Error(`no response within ${seconds} seconds`))
+      }), seconds * 1000)
+
+      request.on("error", fail).on("response", (response) => {
+        let text = ""
+        response.setEncoding("utf8").on("data", (chunk) => { text += chunk }).on("error", fail).on("end", () => {
+          clearTimeout(timer)
+          const status = Number(response.statusCode)
+          const value = text === "" && status > 201 ? null : parseJson(text)
+          if (status < 300 && value !== undefined) resolve(value)
+          else reject(responseError(label, response, value))
+        })
+      }).end(json)
+    })
+  }
+}
+
+module.exports = { Connection, parseJson }

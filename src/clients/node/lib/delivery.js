@@ -1,0 +1,229 @@
+"use strict"
+
+// One received message, from its handler to the report of its outcome.
+
+const { parseJson } = require("./connection")
+const { PermanentError, Postpone, failedWith, toError } = require("./errors")
+const { DEFAULTS, retryDelaySeconds } = require("./handlers")
+const { MAX_DELAY_SECONDS } = require("./limits")
+const { encodeValue, jobAttempts, jobName } = require("./message")
+
+/** @import { Result, Route } from "./reports" */
+/** @import { Context, Source } from "./source" */
+
+const MAX_REASON_BYTES = 1000
+const NO_HANDLER_DELAY_SECONDS = 60
+const NO_HANDLER_LIMIT_MS = 3_600_000
+
+/** The server rejects unpaired surrogates, which a Buffer replaces. @param {string} text */
+const toReason = (text) => Buffer.from(text.slice(0, MAX_REASON_BYTES)).toString("utf8", 0, MAX_REASON_BYTES)
+
+/** What a handler sees. It has no receipt handle, so it is safe to log. */
+class Job {
+  #delivery
+
+  /** @param {Delivery} delivery */
+  constructor(delivery) {
+    const { message, attempts } = this.#delivery = delivery
+    this.id = message.messageId
+    this.name = jobName(message)
+    this.data = parseJson(message.body)
+    this.attributes = message.attributes
+    this.attempt = message.receiveCount
+    this.isLastAttempt = this.attempt >= attempts
+    /** @param {number} percent */
+    this.progress = (percent) => {
+      const rounded = Math.round(percent)
+      if (!Number.isNaN(rounded)) delivery.progress = Math.min(Math.max(rounded, 0), 100)
+    }
+  }
+
+  get signal() {
+    return this.#delivery.controller.signal
+  }
+}
+
+class Delivery {
+  /** @type {number | undefined} */
+  progress
+  /** @type {Promise<unknown> | undefined} The heartbeat in progress. */
+  heartbeat
+  /** When the worker last tried to extend the timeout, and when it last succeeded. */
+  heartbeatAt = performance.now()
+  renewedAt = this.heartbeatAt
+  /** Only the first outcome counts: a handler can return after its timeout, for example. */
+  ended = false
+
+  #context
+  #handler
+  #keepsFinished
+  /** @type {AbortController | undefined} */
+  #controller
+  /** @type {NodeJS.Timeout | undefined} */
+  #timeout
+  /** @type {string | undefined} Why the visibility timeout has expired, if it has. */
+  #lapse
+  /** @type {(acknowledged: boolean) => void} */
+  #resolve = () => {}
+  /** @type {Promise<boolean>} Resolves once the outcome is reported, with whether the job was acknowledged. */
+  reported = new Promise((resolve) => { this.#resolve = resolve })
+
+  /** @param {import("./message").Message} message @param {boolean} keepsFinished @param {Source} source @param {Context} context */
+  constructor(message, keepsFinished, source, context) {
+    this.message = message
+    this.source = source
+    this.#context = context
+    this.#keepsFinished = keepsFinished
+    this.#handler = context.handlers.get(jobName(message)) ?? DEFAULTS
+    this.attempts = jobAttempts(message) ?? this.#handler.attempts
+    /** @type {Job} */
+    this.job = new Job(this)
+  }
+
+  // A signal is expensive, and most handlers never use theirs.
+  get controller() {
+    return this.#controller ??= new AbortController()
+  }
+
+  /** Resolves when the handler has returned, which frees its slot. */
+  async run() {
+    const { job, attempts } = this
+    const { run, timeoutSeconds } = this.#handler
+    if (this.ended) return
+    try {
+      if (job.data === undefined) throw new PermanentError("the body is not JSON")
+      if (!run) return this.#end(() => this.#reportMissingHandler())
+      // A lost response uses a receive, so a job gets one more than its attempts.
+      if (job.attempt > attempts + 1) {
+        throw new PermanentError(`received ${job.attempt} times without a result; the job may be crashing its workers`)
+      }
+      if (timeoutSeconds) this.#timeout = setTimeout(() => this.#timeOut(), timeoutSeconds * 1000)
+      const value = await run(job)
+      this.#end(() => this.#reportSuccess(value), true)
+    } catch (error) {
+      this.#end(() => error instanceof Postpone ? this.#reportUnused(error.seconds) : this.#reportFailure(toError(error)))
+    }
+  }
+
+  /** Returns a job that has not started. */
+  release() {
+    this.#end(() => this.#reportUnused(0))
+    return this.reported
+  }
+
+  interrupt() {
+    this.#abort(new DOMException("the worker is shutting down", "AbortError"), () => this.#reportUnused(0))
+  }
+
+  /** @param {Result} result A heartbeat's error. */
+  lose(result) {
+    this.#abort(new DOMException("the job was deleted, or another worker has it", "AbortError"), async () => result)
+  }
+
+  /** @param {number} now */
+  renewed(now) {
+    this.renewedAt = now
+    this.#lapse = undefined
+  }
+
+  /** @param {number} now */
+  checkForLapse(now) {
+    const timeoutMs = this.#context.visibilityTimeoutSeconds * 1000
+    if (now - this.renewedAt < timeoutMs) return
+    this.#lapse ??= now - this.heartbeatAt > timeoutMs / 2
+      ? "the event loop was blocked, which stops the heartbeats; move that work to a thread, or raise visibilityTimeoutSeconds"
+      : "its heartbeats did not reach the server"
+  }
+
+  #timeOut() {
+    const error = new DOMException(`timed out after ${this.#handler.timeoutSeconds} seconds`, "TimeoutError")
+    this.#abort(error, () => this.#reportFailure(error))
+  }
+
+  /** @param {Error} reason @param {() => Promise<Result>} report */
+  #abort(reason, report) {
+    if (this.ended) return
+    this.#end(report)
+    this.controller.abort(reason)
+  }
+
+  /** @param {() => Promise<Result>} report */
+  #end(report, succeeded = false) {
+    if (this.ended) return
+    this.ended = true
+    clearTimeout(this.#timeout)
+    this.checkForLapse(performance.now())
+    report().then(({ error, cause }) => {
+      if (error === "receipt_handle_stale") {
+        if (this.#lapse) this.#notify(new Error(`the job was lost, and may run twice: ${this.#lapse}`))
+      } else if (error) {
+        this.#notify(new Error(`the outcome was not reported, so the job may run again: ${error}`, { cause }))
+      }
+      this.#resolve(succeeded && !error)
+    })
+  }
+
+  /** @param {unknown} value */
+  #reportSuccess(value) {
+    if (value !== undefined && this.#keepsFinished) return this.#reportValue(value)
+    return this.source.reports.add("ack", this.message.receiptHandle)
+  }
+
+  /** @param {unknown} value */
+  async #reportValue(value) {
+    let error
+    try {
+      const body = encodeValue(value)
+      const result = await this.#report("reply", { status: 200, body })
+      if (result.error !== "reply_too_large" && !failedWith(result.cause, 413)) return result
+      error = new Error(`the result is too large: ${Buffer.byteLength(body)} bytes exceed maxMessageBytes or client_max_body_size`)
+    } catch (cause) {
+      error = new Error(`the result is not JSON: ${toError(cause).message}`, { cause })
+    }
+    this.#notify(error)
+    return this.#report("reply", { status: 500, body: toReason(error.message) })
+  }
+
+  /** @param {Error} error */
+  async #reportFailure(error) {
+    const { name, attempt, isLastAttempt } = this.job
+    const reason = toReason(`${name}: ${error.name}: ${error.message}`)
+    this.#notify(error)
+    if (!isLastAttempt && !(error instanceof PermanentError)) {
+      return this.#report("visibility", { reason, visibilityTimeoutSeconds: retryDelaySeconds(this.#handler, attempt) })
+    }
+
+    const result = await this.#report("dead-letter", { reason })
+    if (result.error !== "no_dead_letter_queue") return result
+    const problem = `queue ${this.source.remote.name} has no dead-letter queue, so the job returns in 12 hours`
+    this.#notify(new Error(`${problem}; set its redrivePolicy`, { cause: error }))
+    return this.#report("visibility", { reason, visibilityTimeoutSeconds: MAX_DELAY_SECONDS })
+  }
+
+  // A newer worker may have the handler. firstReceivedAt cannot limit the wait, because an unused attempt resets it.
+  #reportMissingHandler() {
+    const error = new Error(`this worker has no handler for "${this.job.name}"`)
+    if (Date.now() - Date.parse(this.message.sentAt) >= NO_HANDLER_LIMIT_MS) return this.#reportFailure(error)
+    this.#notify(error)
+    return this.#reportUnused(NO_HANDLER_DELAY_SECONDS)
+  }
+
+  /** @param {number} visibilityTimeoutSeconds */
+  #reportUnused(visibilityTimeoutSeconds) {
+    return this.#report("visibility", { attempted: false, visibilityTimeoutSeconds })
+  }
+
+  /** @param {Route} route @param {object} fields */
+  async #report(route, fields) {
+    // A heartbeat that arrived after this report would replace its delay.
+    if (route === "visibility" && this.heartbeat) await this.heartbeat
+    return this.source.reports.add(route, { receiptHandle: this.message.receiptHandle, ...fields })
+  }
+
+  /** @param {Error} error */
+  #notify(error) {
+    this.#context.onError(error, this.job)
+  }
+}
+
+module.exports = { Delivery }

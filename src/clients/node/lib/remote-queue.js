@@ -1,0 +1,109 @@
+"use strict"
+
+// A queue on the server: its URL, its creation and its settings. Nothing here retries.
+
+const { Connection } = require("./connection")
+const { QueuesError, failedWith, toError } = require("./errors")
+const { MAX_ATTEMPTS, checkOptions } = require("./limits")
+
+/** @import { ConnectionOptions, QueueSettings } from ".." */
+/** @typedef {Record<string, any>} Description A queue as the API returns it. */
+
+const DAY = 86_400
+const SCHEDULE_STATE = ["nextRunAt", "lastRunAt", "overdueSince"]
+
+/** @param {string} message */
+const toStderr = (message) => console.error(`ngx-queues: ${message}`)
+
+/** @param {unknown} setting */
+const show = (setting) => JSON.stringify(setting ?? null, (name, value) => SCHEDULE_STATE.includes(name) ? undefined : value)
+
+class RemoteQueue {
+  #options
+  /** @type {Connection | undefined} */
+  #connection
+  /** @type {Promise<void> | undefined} */
+  #creation
+
+  /** @param {string} name @param {QueueSettings} settings @param {ConnectionOptions} options */
+  constructor(name, settings, options) {
+    if (typeof name !== "string" || !/^[\w-]+(\.fifo)?$/.test(name)) {
+      throw new TypeError(`the queue name "${name}" must consist of letters, digits, "_" and "-", and may end in ".fifo"`)
+    }
+    const allowed = ["url", "project", "key", "ca", "idempotency", "logger"]
+    checkOptions("the connection", options, allowed)
+    const misplaced = allowed.find((option) => option in settings)
+    if (misplaced) throw new TypeError(`"${misplaced}" is not a queue setting; pass it in the third argument`)
+
+    this.name = name
+    /** @type {QueueSettings} A copy without undefined fields, which would hide the defaults. */
+    this.settings = JSON.parse(JSON.stringify(settings))
+    this.logger = options.logger ?? { info: toStderr, warn: toStderr, error: toStderr }
+    this.#options = options
+  }
+
+  // Applications often define their queues before they have loaded their environment.
+  get connection() {
+    return this.#connection ??= new Connection(this.#options)
+  }
+
+  /** @type {Connection["request"]} */
+  request(method, path, body, options) {
+    return this.connection.request(method, `${this.connection.queuesPath}/${this.name}${path}`, body, options)
+  }
+
+  /** @type {Connection["request"]} */
+  async requestOrCreate(method, path, body, options) {
+    try {
+      return await this.request(method, path, body, options)
+    } catch (error) {
+      if (!failedWith(error, "queue_not_found")) throw error
+    }
+    await (this.#creation ??= this.#create().finally(() => { this.#creation = undefined }))
+    return this.request(method, path, body, options)
+  }
+
+  /**
+   * Applies the settings, and logs what they changed.
+   * @param {Description} before @param {QueueSettings} settings @returns {Promise<Description>}
+   */
+  async update(before, settings) {
+    const changes = Object.entries(settings).filter(([field, value]) => show(value) !== show(before[field]))
+    if (changes.length === 0) return before
+    const after = await this.request("PATCH", "", Object.fromEntries(changes))
+    for (const [field] of changes) {
+      const [from, to] = [show(before[field]), show(after[field])]
+      if (from !== to) this.logger.info(`queue ${this.name}: changed ${field} from ${from} to ${to}`)
+    }
+    return after
+  }
+
+  async #create() {
+    const deadName = this.name.replace(/(\.fifo)?$/, "-dead$1")
+    const queue = {
+      kind: this.name.endsWith(".fifo") ? "fifo" : "standard",
+      retentionSeconds: 400 * DAY,
+      redrivePolicy: { deadLetterQueueId: deadName, maxReceiveCount: MAX_ATTEMPTS, onExpiry: "deadLetter" },
+      ...this.settings,
+      name: this.name,
+    }
+    if (queue.redrivePolicy?.deadLetterQueueId === deadName) {
+      await this.#createUnlessExists({ name: deadName, kind: queue.kind, retentionSeconds: 30 * DAY })
+    }
+    await this.#createUnlessExists(queue)
+  }
+
+  /** @param {Description} queue */
+  async #createUnlessExists(queue) {
+    try {
+      await this.connection.request("POST", this.connection.queuesPath, queue)
+    } catch (cause) {
+      if (failedWith(cause, "queue_exists")) return
+      if (!failedWith(cause, 403)) throw cause
+      const message = `queue ${this.name} does not exist, and cannot be created: ${toError(cause).message}`
+      throw new QueuesError(message, { status: 404, code: "queue_not_found", cause })
+    }
+  }
+}
+
+module.exports = { RemoteQueue }

@@ -1,0 +1,93 @@
+"use strict"
+
+// Batches the outcomes of one queue's jobs, and keeps them until the server has responded.
+
+const { failedWith, isTemporary, toError } = require("./errors")
+const { MAX_BATCH, batchBody, batches } = require("./limits")
+const { backoffMs } = require("./retry")
+
+/**
+ * @typedef {"ack" | "reply" | "visibility" | "dead-letter"} Route
+ * @typedef {{ error?: string, cause?: unknown }} Result
+ * @typedef {{ json: string, resolve: (result: Result) => void }} Report
+ */
+
+/** @type {Route[]} */
+const ROUTES = ["ack", "reply", "visibility", "dead-letter"]
+
+class Reports {
+  #connection
+  #context
+  /** @type {Record<Route, Report[]>} */
+  #waiting = { "ack": [], "reply": [], "visibility": [], "dead-letter": [] }
+  /** @type {NodeJS.Timeout | undefined} */
+  #backoff
+  #failures = 0
+  #retries = true
+
+  /** @param {import("./connection").Connection} connection @param {import("./source").Context} context */
+  constructor(connection, context) {
+    this.#connection = connection
+    this.#context = context
+  }
+
+  get hasAcks() {
+    return this.#waiting.ack.length > 0
+  }
+
+  /** @param {Route} route @param {object | string} entry @returns {Promise<Result>} */
+  add(route, entry) {
+    this.#context.wake()
+    return new Promise((resolve) => this.#waiting[route].push({ json: JSON.stringify(entry), resolve }))
+  }
+
+  /** Takes acks for a receive, which must resolve or restore them. */
+  takeAcks() {
+    return this.#waiting.ack.splice(0, MAX_BATCH)
+  }
+
+  /** @param {Report[]} acks */
+  restoreAcks(acks) {
+    this.#waiting.ack.push(...acks)
+  }
+
+  flushUnlessBackingOff() {
+    if (!this.#backoff && ROUTES.some((route) => this.#waiting[route].length > 0)) this.flush()
+  }
+
+  /** Resolves when each waiting report has had one attempt. */
+  flush() {
+    clearTimeout(this.#backoff)
+    this.#backoff = undefined
+    return Promise.all(ROUTES.flatMap((route) =>
+      Array.from(batches(this.#waiting[route].splice(0)), (batch) => this.#send(route, batch))))
+  }
+
+  stopRetrying() {
+    this.#retries = false
+    this.flush()
+  }
+
+  /** @param {Route} route @param {Report[]} batch */
+  async #send(route, batch) {
+    try {
+      const body = batchBody(route === "ack" ? "receiptHandles" : "entries", batch)
+      const { results } = await this.#connection.request("POST", `/v1/receipts/${route}`, body)
+      batch.forEach(({ resolve }, index) => resolve(results[index]))
+      this.#failures = 0
+      this.#context.outages.succeeded(this)
+    } catch (cause) {
+      if (isTemporary(cause) && this.#retries && this.#failures < this.#context.maxFailures) {
+        this.#waiting[route].push(...batch)
+        this.#backoff ??= setTimeout(() => this.flush(), backoffMs(this.#failures++, cause))
+        this.#context.outages.failed(this, cause)
+      } else if (batch.length > 1 && failedWith(cause, 400, 413)) {
+        await Promise.all(batch.map((report) => this.#send(route, [report])))
+      } else {
+        for (const { resolve } of batch) resolve({ error: toError(cause).message, cause })
+      }
+    }
+  }
+}
+
+module.exports = { Reports }
