@@ -62,7 +62,8 @@ class Dispatcher:
     def _shut_down(self) -> None:
         if self._shutdown_at == math.inf:
             log.info("Shutting down")
-            self._shutdown_at = time.monotonic() + self._worker._shutdown_seconds
+            self._shutdown_at = (time.monotonic()
+                                 + self._worker._shutdown_seconds)
         if self._loop.has_passed(self._shutdown_at):
             for slot in self._slots:
                 slot.release()
@@ -133,7 +134,8 @@ class Dispatcher:
         for group in groups.values():
             if free:
                 free.pop(0).leases = group
-                source.turn += len(group) / source.weight if source.weight else 0
+                if source.weight:
+                    source.turn += len(group) / source.weight
             else:
                 for lease in group:
                     lease.release()

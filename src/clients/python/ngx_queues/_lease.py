@@ -70,7 +70,7 @@ class Lease:
                 self.fail(missing)
         elif job.attempt > self._attempts + 1:  # one receive may have been lost
             self.fail(PermanentError(
-                f"received {job.attempt} times; its workers crashed or stalled"))
+                f"received {job.attempt} times; workers crashed or stalled"))
         return not self.route
 
     def end(self, outcome: Outcome) -> None:
@@ -132,7 +132,8 @@ class Lease:
             log.exception("on_error failed for job %s", self.job.id)
 
     def _age_seconds(self) -> float:
-        since = datetime.datetime.strptime(self._message["firstReceivedAt"],
+        # A release without an attempt resets firstReceivedAt.
+        since = datetime.datetime.strptime(self._message["sentAt"],
                                            "%Y-%m-%dT%H:%M:%S%z")
         return time.time() - since.timestamp()
 

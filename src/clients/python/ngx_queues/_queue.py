@@ -180,7 +180,7 @@ class Queue:
             wait_seconds=wait_seconds)
         if message is None:
             return None
-        job = {**snake_case(message), "name": job_name(message)}
+        job: Json = {**snake_case(message), "name": job_name(message)}
         if job["state"] == "inFlight" and job.get("next_attempt_at"):
             job["state"] = "retrying"
         with contextlib.suppress(KeyError, ValueError):
@@ -193,9 +193,10 @@ class Queue:
     def _create(self, retry_seconds: float) -> None:
         base, fifo, _ = self.name.partition(".fifo")
         dead_name = f"{base}-dead{fifo}"
-        queue = {"name": self.name, "kind": "fifo" if fifo else "standard",
-                 "retentionSeconds": 400 * DAY, "redrivePolicy": {},
-                 **self._settings}
+        queue: Json = {
+            "name": self.name, "kind": "fifo" if fifo else "standard",
+            "retentionSeconds": 400 * DAY, "redrivePolicy": {},
+            **self._settings}
         queues = [queue]
         if queue["redrivePolicy"] is not None:
             queue["redrivePolicy"] = policy = {

@@ -147,9 +147,10 @@ class Source:
     def _warn_of_conflicts(self, current: Json) -> None:
         if current.get("retryPolicy"):
             log.warning("Queue %s has a retryPolicy, whose delays are added to "
-                        "the handlers'; set retry_policy=None", self._queue.name)
+                        "the handlers'; set retry_policy=None",
+                        self._queue.name)
         policy = current.get("redrivePolicy")
         if policy and policy["maxReceiveCount"] < self._attempts:
-            log.warning("Queue %s has a maxReceiveCount of %d, which limits the "
-                        "handlers' %d attempts; raise it", self._queue.name,
+            log.warning("Queue %s has a maxReceiveCount of %d, which limits "
+                        "the handlers' %d attempts; raise it", self._queue.name,
                         policy["maxReceiveCount"], self._attempts)

@@ -100,7 +100,7 @@ class Worker:
         return register
 
     def run(self) -> None:
-        """Runs jobs until `stop()` or, in the main thread, SIGTERM or SIGINT."""
+        """Runs until `stop()` or, in the main thread, SIGTERM or SIGINT."""
         if self._loop:
             raise RuntimeError("The worker is already running")
         if not self._functions:

@@ -1,0 +1,226 @@
+package NgxQueues::Packages;
+
+# Drives the packages of src/clients through t/packages/driver.*, so that one
+# scenario tests both. LANGUAGES=node or LANGUAGES=python selects one.
+#
+#     scenario $server, 'title', sub { my ($app) = @_; ... };
+#
+# Each run has its own process and project. A driver reads a JSON array per line:
+#
+#     queue NAME SETTINGS CONNECTION      makes a Queue
+#     METHOD NAME ARGUMENTS...            calls one of its methods
+#     worker QUEUES POLICIES OPTIONS      makes the Worker
+#     run, stop, drain, concurrency N
+#
+# It prints a "value" or an "error" for each, and the events "start", "error" and
+# "stopped". Its one handler does what the job's data says.
+
+use strict;
+use warnings;
+
+use Exporter 'import';
+use JSON::XS qw/decode_json encode_json/;
+use POSIX 'mkfifo';
+use Test::More ();
+
+use NgxQueues::Api 'expect';
+use NgxQueues::Process qw/spawn gone reap slurp spurt temp_dir/;
+use NgxQueues::Wait;
+
+our @EXPORT_OK = qw/scenario @LANGUAGES $PYTHON %PYTHON_ENV/;
+
+my $top = $NgxQueues::Process::top;
+my $projects = 0;
+
+our @LANGUAGES = split ' ', $ENV{LANGUAGES} // 'node python';
+our $PYTHON = $ENV{PACKAGE_PYTHON} // '/usr/bin/python3';
+our %PYTHON_ENV = (PYTHONPATH => "$top/src/clients/python",
+                   PYTHONPYCACHEPREFIX => "$top/build/pycache");
+
+my %COMMAND = (node => ['node', "$top/t/packages/driver.mjs"],
+               python => [$PYTHON, "$top/t/packages/driver.py"]);
+
+sub scenario {
+    my ($server, $title, $steps) = @_;
+
+    for my $language (@LANGUAGES) {
+        my $app = __PACKAGE__->new($server, $language);
+
+        Test::More::subtest("$language: $title", sub {
+            eval { $steps->($app); 1 } or Test::More::fail($@);
+        }) or Test::More::diag($app->logged);
+        $app->crash;
+    }
+
+    return;
+}
+
+sub new {
+    my ($class, $server, $language, %env) = @_;
+
+    my $dir = temp_dir();
+    my $self = bless { server => $server, client => $server->client, dir => $dir,
+                       language => $language, unread => '' }, $class;
+
+    $self->{project} = $env{QUEUES_PROJECT} //= 'o/p' . ++$projects;
+
+    mkfifo("$dir/in", oct 600) or die "mkfifo: $!\n";
+    open $self->{in}, '+<', "$dir/in" or die "$dir/in: $!\n";
+    open $self->{out}, '+>', "$dir/out" or die "$dir/out: $!\n";
+    $self->{in}->autoflush(1);
+
+    $self->{pid} = spawn({ out => "$dir/out", env => {
+        %PYTHON_ENV, QUEUES_URL => $server->url, QUEUES_KEY => $server->key, %env,
+    } }, 'sh', '-c', 'exec "$@" <"$0/in" 2>>"$0/log"', $dir, @{ $COMMAND{$language} });
+
+    return $self;
+}
+
+# Another process in the same project
+
+sub another {
+    my ($self, %env) = @_;
+
+    return ref($self)->new($self->{server}, delete $env{language} // $self->{language},
+                           QUEUES_PROJECT => $self->{project}, %env);
+}
+
+sub logged { return slurp("$_[0]{dir}/log") }
+
+sub crash {
+    my ($self) = @_;
+
+    return NgxQueues::Process::stop($self->{pid}, 'KILL', 20);
+}
+
+# Ends the input, and returns the exit status.
+
+sub end {
+    my ($self) = @_;
+
+    close $self->{in};
+
+    return reap($self->{pid}, 20);
+}
+
+sub events {
+    my ($self, $kind) = @_;
+
+    1 while sysread $self->{out}, $self->{unread}, 65_536, length $self->{unread};
+
+    for (split /\n/, substr $self->{unread}, 0, 1 + rindex($self->{unread}, "\n"), '') {
+        my $line = decode_json($_);
+
+        push @{ $self->{events}{ $line->{event} // 'response' } }, $line;
+    }
+
+    return @{ $self->{events}{$kind} //= [] };
+}
+
+# Returns the nth event of its kind (default: the first).
+
+sub await {
+    my ($self, $kind, $n) = @_;
+
+    $n //= 1;
+    wait_with_progress { $self->events($kind) >= $n || gone($self->{pid}) }
+        sub { scalar $self->events($kind) }, 40;
+
+    return ($self->events($kind))[$n - 1] // die "no event $kind number $n\n";
+}
+
+sub begin {
+    my ($self, @command) = @_;
+
+    print { $self->{in} } encode_json(\@command), "\n";
+    $self->{commands}++;
+
+    return $self;
+}
+
+sub response { return $_[0]->await(response => $_[0]{commands}) }
+
+sub call {
+    my ($self, @command) = @_;
+
+    my $response = $self->begin(@command)->response;
+
+    die "$command[0]: $response->{error}{message}\n" if $response->{error};
+
+    return $response->{value};
+}
+
+sub error {
+    my ($self, @command) = @_;
+
+    return $self->begin(@command)->response->{error} // die "$command[0] succeeded\n";
+}
+
+# Most scenarios have the queue "q" and the handler "job".
+
+sub queue {
+    my ($self, %settings) = @_;
+
+    my $connection = delete $settings{connection} // {};
+
+    $self->call(queue => 'q', \%settings, $connection);
+
+    return $self;
+}
+
+sub job {
+    my ($self, $data, %options) = @_;
+
+    return $self->call(send => 'q', 'job', $data, \%options)->{messageId};
+}
+
+sub work {
+    my ($self, $policy, %options) = @_;
+
+    my $queues = delete $options{queues} // ['q'];
+
+    $self->call(worker => $queues, { job => $policy // {} }, \%options);
+    $self->call('run');
+
+    return $self;
+}
+
+# The data of a job that runs until unblock() gets the same name
+
+sub blocked {
+    my ($self, $name, %data) = @_;
+
+    return { waitFor => "$self->{dir}/go-$name", %data };
+}
+
+sub unblock { return spurt("$_[0]{dir}/go-$_[1]", '') }
+
+sub path { return '/v1/organizations/' . $_[0]{project} =~ s{/}{/projects/}r . '/queues' }
+
+# A request below the project's queues that bypasses the package
+
+sub api {
+    my ($self, $method, $path, @body) = @_;
+
+    my $response = $self->{client}->$method($self->path . $path, @body);
+
+    expect($response, 200) if $response->{status} >= 300;
+
+    return $response->{json};
+}
+
+sub messages {
+    my ($self, $state, $queue) = @_;
+
+    $queue //= 'q';
+
+    return @{ $self->api(get => "/$queue/messages?limit=100&state=$state")->{messages} };
+}
+
+sub total {
+    my ($self, $name, $queue) = @_;
+
+    return $self->api(get => '/' . ($queue // 'q'))->{totals}{$name};
+}
+
+1;
