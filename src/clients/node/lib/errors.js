@@ -46,10 +46,13 @@ const failedWith = (error, ...kinds) =>
 const isTemporary = (error) =>
   error instanceof QueuesError && (error.status === null || error.status >= 500 || failedWith(error, 408, 429))
 
+/** For a URL that has worked before: some proxies return their own 404 while they have no backend. @param {unknown} error */
+const isOutage = (error) => isTemporary(error) || (failedWith(error, "invalid_response") && failedWith(error, 404))
+
 /** @param {unknown} thrown @returns {Error} */
 function toError(thrown) {
   if (thrown instanceof Error || types.isNativeError(thrown)) return thrown
   return new Error(typeof thrown === "string" ? thrown : inspect(thrown), { cause: thrown })
 }
 
-module.exports = { JobError, PermanentError, Postpone, QueuesError, failedWith, isTemporary, toError }
+module.exports = { JobError, PermanentError, Postpone, QueuesError, failedWith, isOutage, isTemporary, toError }

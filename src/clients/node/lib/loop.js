@@ -112,10 +112,10 @@ class Loop {
     }
   }
 
-  // An empty queue must not tie up slots, so its long poll reserves none. The others are asked without waiting.
+  // An empty or unreachable queue must not tie up slots, so its long poll reserves none. The others are asked without waiting.
   #fillFromSeveral() {
     for (const source of this.#sources) {
-      if (!source.wasEmpty || source.watched) continue
+      if (source.watched || !(source.wasEmpty || source.isFailing)) continue
       if (this.#freeSlots([]) <= 0) source.wasEmpty = false // nothing would notice a new job
       else if (source.canReceive) this.#watch(source)
     }

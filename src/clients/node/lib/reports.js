@@ -2,7 +2,7 @@
 
 // Batches the outcomes of one queue's jobs, and keeps them until the server has responded.
 
-const { failedWith, isTemporary, toError } = require("./errors")
+const { failedWith, isOutage, toError } = require("./errors")
 const { MAX_BATCH, batchBody, batches } = require("./limits")
 const { backoffMs } = require("./retry")
 
@@ -77,7 +77,7 @@ class Reports {
       this.#failures = 0
       this.#context.outages.succeeded(this)
     } catch (cause) {
-      if (isTemporary(cause) && this.#retries && this.#failures < this.#context.maxFailures) {
+      if (isOutage(cause) && this.#retries && this.#failures < this.#context.maxFailures) {
         this.#waiting[route].push(...batch)
         this.#backoff ??= setTimeout(() => this.flush(), backoffMs(this.#failures++, cause))
         this.#context.outages.failed(this, cause)

@@ -2,7 +2,7 @@
 
 // One queue of a running worker: its receives, their backoff, and its settings.
 
-const { failedWith, isTemporary, toError } = require("./errors")
+const { failedWith, isOutage, isTemporary, toError } = require("./errors")
 const { Reports } = require("./reports")
 const { backoffMs } = require("./retry")
 
@@ -53,9 +53,13 @@ class Source {
     this.#context = context
   }
 
+  get isFailing() {
+    return this.#failures > 0
+  }
+
   /** At the start and after a failure, one receive must succeed before others join it. */
   get canReceive() {
-    return !this.#pause && (this.openReceives === 0 || (this.#failures === 0 && this.#queueId !== undefined))
+    return !this.#pause && (this.openReceives === 0 || (!this.isFailing && this.#queueId !== undefined))
   }
 
   /**
@@ -69,7 +73,7 @@ class Source {
     this.openReceives++
     try {
       // After an outage, a receive could otherwise redeliver the jobs that have finished.
-      if (this.#failures > 0) await this.reports.flush()
+      if (this.isFailing) await this.reports.flush()
       if (startedAt >= this.#checkSettingsAt) await this.#checkSettings()
       if (this.returning) await this.returning
       // A FIFO group's next job waits for the result of the ack, which a long poll would hold back.
@@ -86,7 +90,8 @@ class Source {
       return response
     } catch (error) {
       this.reports.restoreAcks(acks)
-      if (!isTemporary(error) && !failedWith(error, "queue_not_found")) throw error
+      const curable = this.#queueId === undefined ? isTemporary(error) : isOutage(error)
+      if (!curable && !failedWith(error, "queue_not_found")) throw error
       if (!failedWith(error, 429) || this.#queueId === undefined) this.#checkSettingsAt = 0
       if (!this.#pause) this.#wait(backoffMs(this.#failures++, error))
       this.#context.outages.failed(this, error)

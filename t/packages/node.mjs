@@ -1,0 +1,174 @@
+// The behavior that only the Node.js package has. node.t provides the broker.
+
+import assert from "node:assert/strict"
+import { execFileSync } from "node:child_process"
+import { randomUUID } from "node:crypto"
+import { once } from "node:events"
+import { writeFileSync } from "node:fs"
+import http from "node:http"
+import { createRequire } from "node:module"
+import { describe, it } from "node:test"
+import { setTimeout as sleep } from "node:timers/promises"
+import { inspect } from "node:util"
+import * as exported from "../../src/clients/node/index.js"
+
+const { Postpone, Queue, Worker } = exported
+const { QUEUES_KEY, QUEUES_URL, TMPDIR } = process.env
+const require = createRequire(import.meta.url)
+const PACKAGE = require.resolve("../../src/clients/node")
+
+/** @param {exported.ConnectionOptions} [connection] */
+const newQueue = (connection) => new Queue(randomUUID(), { finishedRetentionSeconds: 600 }, connection)
+
+/** @param {string[]} lines */
+const loggerTo = (lines) => Object.fromEntries(["info", "warn", "error"].map((level) => [level, (line) => lines.push(line)]))
+
+/** @param {() => unknown} condition */
+async function until(condition) {
+  while (!await condition()) await sleep(10)
+}
+
+/** Runs a worker until the test ends. @param {import("node:test").TestContext} test @param {exported.Worker} worker */
+function start(test, worker) {
+  worker.run()
+  test.after(() => worker.stop())
+  return worker
+}
+
+/** Calls a method of the queue in another process, and blocks this one. @param {exported.Queue} queue @param {string} call */
+const callSync = (queue, call, env = process.env) =>
+  execFileSync(process.execPath, ["-e", `new (require(process.argv[1]).Queue)("${queue.name}").${call}`, PACKAGE], { env })
+
+it("import and require share their classes", () => {
+  const required = require(PACKAGE)
+  assert.deepEqual(Object.keys(required).sort(), ["JobError", "PermanentError", "Postpone", "Queue", "QueuesError", "Worker"])
+  for (const name of Object.keys(required)) assert.equal(exported[name], required[name])
+})
+
+it("bad arguments are named", async () => {
+  const queue = newQueue()
+  const run = () => {}
+  for (const [call, message] of [
+    [() => new Queue("a/b"), /queue name "a\/b"/],
+    [() => new Queue("a", { url: QUEUES_URL }), /third argument/],
+    [() => newQueue({ host: "a" }), /unknown option "host"/],
+    [() => newQueue({ url: "localhost:1" }).send("a"), /QUEUES_URL/],
+    [() => newQueue({ project: "a" }).send("a"), /QUEUES_PROJECT/],
+    [() => queue.send({ userId: 7 }), /job name/],
+    [() => queue.send("a", run), /function cannot be converted/],
+    [() => queue.send("a", 1, { delaySeconds: NaN }), /delaySeconds must not be NaN/],
+    [() => queue.send("a", 1, { deliverAt: new Date("") }), /deliverAt must not be Invalid Date/],
+    [() => queue.cancel(".."), /messageId/],
+    [() => queue.result("a", { timeout: 1 }), /unknown option "timeout"/],
+    [() => queue.request("POST", "pause"), /start with "\/"/],
+    [() => new Worker("a", {}), /takes a Queue/],
+    [() => new Worker([queue, { queue, weight: 1 }], {}), /all queues or to none/],
+    [() => new Worker(queue, run), /maps job names/],
+    [() => new Worker(queue, { a: { run, retries: 1 } }), /unknown option "retries" of handler "a"/],
+    [() => new Worker(queue, {}, { concurrency: "2" }), /concurrency .* string 2/],
+    [() => new Postpone(43_201), /43200/],
+  ]) await assert.rejects(async () => call(), message)
+})
+
+it("the key can be in a file with comments", async () => {
+  const queue = newQueue()
+  writeFileSync(`${TMPDIR}/node.key`, `# a comment\n${QUEUES_KEY}\n`)
+  callSync(queue, 'send("a")', { ...process.env, QUEUES_KEY: "", QUEUES_KEY_FILE: `${TMPDIR}/node.key` })
+  assert.equal((await queue.request("GET")).counts.visible, 1)
+})
+
+it("a job that is lost to a blocked event loop is reported with that cause", async () => {
+  const queue = newQueue()
+  const block = () => { callSync(queue, 'request("POST", "/messages/receive", { waitSeconds: 20 })') }
+  await queue.send("block")
+  await assert.rejects(new Worker(queue, { block }, { visibilityTimeoutSeconds: 1 }).drain(), /event loop was blocked/)
+})
+
+describe("concurrently", { concurrency: true }, () => {
+  it("no object shows the key or a receipt handle", async () => {
+    const queue = newQueue({ key: QUEUES_KEY })
+    const objects = [queue, await queue.send("a", 1, { priority: 99 }).catch((error) => error),
+      await newQueue({ key: `${QUEUES_KEY}\n1` }).send("a").catch((error) => error)]
+    const worker = new Worker(queue, { a: (job) => objects.push(job, worker) })
+    await queue.send("a")
+    await worker.drain()
+    assert.equal(objects.length, 5)
+    assert.doesNotMatch(inspect(objects, { depth: null, showHidden: true }), new RegExp(`${QUEUES_KEY}|receiptHandle`))
+  })
+
+  it("any thrown value becomes a reason", async () => {
+    const queue = newQueue()
+    for (const [thrown, reason] of [[undefined, /undefined/], [{ code: 7 }, /code: 7/], ["\ud800\0 text", /text/], ["é".repeat(1e6), /éé/]]) {
+      const { messageId } = await queue.send("a", null, { attempts: 1 })
+      await assert.rejects(new Worker(queue, { a() { throw thrown } }).drain(), { cause: thrown })
+      await assert.rejects(queue.result(messageId), { state: "deadLettered", lastFailure: reason })
+    }
+  })
+
+  it("a property of every object is not a handler", async () => {
+    const queue = newQueue()
+    await queue.send("constructor")
+    await assert.rejects(new Worker(queue, {}).drain(), /no handler/)
+  })
+
+  it("a handler that ignores its signal keeps its slot, but not its job", async (test) => {
+    const queue = newQueue()
+    const [stuck, next] = await queue.sendMany([{ name: "stuck" }, { name: "next" }])
+    let finish, job
+    const run = (running) => new Promise((resolve) => { [job, finish] = [running, resolve] })
+    start(test, new Worker(queue, { stuck: { run, timeoutSeconds: 0.01, delaysSeconds: [600] }, next: () => 1 }, { onError() {} }))
+
+    await until(async () => (await queue.get(stuck.messageId)).state === "retrying")
+    assert.equal(job.signal.reason.name, "TimeoutError")
+    assert.equal((await queue.get(next.messageId)).state, "visible")
+    finish()
+    assert.equal(await queue.result(next.messageId), 1)
+    assert.equal((await queue.get(stuck.messageId)).state, "retrying")
+  })
+
+  it("stop() does not wait for such a handler", async (test) => {
+    const queue = newQueue()
+    const { messageId } = await queue.send("stuck")
+    let signal
+    const worker = start(test, new Worker(queue, { stuck: (job) => new Promise(() => { signal = job.signal }) }, { shutdownSeconds: 0 }))
+
+    await until(() => signal)
+    await assert.rejects(worker.run(), /already running/)
+    await worker.stop()
+    assert.equal(signal.reason.name, "AbortError")
+    assert.equal((await queue.get(messageId)).receiveCount, 0)
+  })
+
+  for (const [name, onError] of [["by default", undefined], ["if onError rejects", () => Promise.reject(new Error("no tracker"))]]) {
+    it(`a failure is logged with its stack and cause ${name}`, async (test) => {
+      const lines = []
+      const queue = newQueue({ logger: loggerTo(lines) })
+      start(test, new Worker(queue, { a() { throw new Error("outer", { cause: new Error("inner") }) } }, { onError }))
+      const { messageId } = await queue.send("a", null, { attempts: 1 })
+      await assert.rejects(queue.result(messageId), { state: "deadLettered" })
+      assert.match(lines.join(), /^job a .*outer\n +at .*inner/s)
+    })
+  }
+
+  it("a proxy's 404 page is a wrong URL at the start, and an outage later", async (test) => {
+    let hasBackend = false
+    const proxy = http.createServer((request, response) => {
+      if (!hasBackend) return response.writeHead(404).end("no backend")
+      const { method, headers, url } = request
+      request.pipe(http.request(QUEUES_URL + url, { method, headers }, (reply) => reply.pipe(response.writeHead(reply.statusCode))))
+    })
+    await once(proxy.listen(0, "127.0.0.1").unref(), "listening")
+    const lines = []
+    const queue = newQueue({ url: `http://127.0.0.1:${proxy.address().port}`, logger: loggerTo(lines) })
+    const worker = new Worker(queue, { cut() { hasBackend = false }, next: () => 1 })
+    await assert.rejects(worker.run(), { status: 404, code: "invalid_response" })
+
+    hasBackend = true
+    const [cut, next] = await queue.sendMany([{ name: "cut" }, { name: "next" }])
+    start(test, worker)
+    await until(() => lines.length > 0)
+    hasBackend = true
+    assert.equal(await queue.result(next.messageId), 1)
+    assert.equal((await queue.get(cut.messageId)).state, "acknowledged")
+  })
+})
