@@ -51,14 +51,52 @@ sub new {
 
     @settings{qw/packages socket/} = (packages(), $redis->socket) if !$workers;
     $self->{log} = $redis->dir . '/client.log';
-
-    open my $log, '>', $self->{log} or die "$self->{log}: $!\n";
-    $self->{pid} = open3($self->{to}, $self->{from}, '>&' . fileno $log, 'node',
-                         "$NgxQueues::Process::top/t/bench/jobs.mjs", 'orders',
-                         encode_json(\%settings));
-    close $log;
+    $self->start_clients(%settings);
 
     return $self;
+}
+
+sub start_clients {
+    my ($self, %settings) = @_;
+
+    @$self{qw/pid to from/} = $self->start_client('orders', %settings);
+
+    return;
+}
+
+sub program { return 'node', "$NgxQueues::Process::top/t/bench/jobs.mjs" }
+
+# Returns the process id, its input and its output.
+
+sub start_client {
+    my ($self, $queue, %settings) = @_;
+
+    open my $log, '>>', $self->{log} or die "$self->{log}: $!\n";
+
+    my $pid = open3(my $to, my $from, '>&' . fileno $log, $self->program,
+                    $queue, encode_json(\%settings));
+
+    close $log;
+
+    return ($pid, $to, $from);
+}
+
+sub read_from {
+    my ($self, $client) = @_;
+
+    my $output;
+
+    return $output if IO::Select->new($client)->can_read(300)
+                      && sysread $client, $output, 65536;
+
+    die "the client of $self->{name} failed or stalled:\n",
+        substr(slurp($self->{log}), -2000), "\n";
+}
+
+sub wait_for_jobs {
+    my ($self) = @_;
+
+    return $self->read_from($self->{from});
 }
 
 # Creates the queue of docs/guides/queues.md, and returns the URL and the key.
@@ -71,7 +109,8 @@ sub start_nginx {
     my $nginx = $self->{nginx} = NgxQueues::Server->new(
         redis => $self->{redis}, workers => $workers, log_level => 'warn',
         http => 'queues_push off;',
-        server => "listen $address reuseport; access_log off;");
+        server => "listen $address reuseport; access_log off;"
+                  . 'location = /status { stub_status; }');
 
     for my $queue ({ name => 'orders-dead' }, {
         name => 'orders',
@@ -116,10 +155,7 @@ sub run {
 
     printf { $self->{to} } "%d %d\n", $jobs, $rate // 0;
 
-    my $delay = IO::Select->new($self->{from})->can_read(300)
-                && readline $self->{from}
-        or die "the client of $self->{name} failed or stalled:\n",
-               substr(slurp($self->{log}), -2000), "\n";
+    my $delay = $self->wait_for_jobs($jobs);
     my $after = $self->counters;
 
     return { delay => 0 + $delay,

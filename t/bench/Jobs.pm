@@ -26,7 +26,7 @@ my @WORKLOADS = (
 );
 my %WORKLOADS = @WORKLOADS;
 
-my @SETUPS = qw/bullmq minimal-1 minimal-8 loop-1 loop-8 example-1 example-8/;
+my @SETUPS = qw/bullmq minimal-1 minimal-8 loop-1 loop-8/;
 
 my %results;                    # part => setup => figure => median per job
 my %rounds;                     # part => setup => the figures of each round
@@ -41,6 +41,10 @@ sub parts {
     return (@compared, jobsmemory => \&memory, jobssizing => \&sizing,
             jobscalls => \&calls);
 }
+
+sub workload { my ($name) = @_; return $WORKLOADS{"jobs$name"} }
+
+sub geometric_mean { my @values = @_; return exp(sum(map { log } @values) / @values) }
 
 sub jobs { return $ENV{BENCH_JOBS} || 1500 }
 
@@ -60,13 +64,13 @@ sub selected {
 # A round at a fixed rate lasts a millisecond per job of BENCH_JOBS. If its jobs
 # wait for a second, it lasts twice as long, so that most fall due during the sends.
 
-sub measure {
-    my ($part, $names, %workload) = @_;
+sub run_rounds {
+    my ($class, $names, %workload) = @_;
 
-    my ($title, $rate) = delete @workload{qw/title rate/};
+    my $rate = delete $workload{rate};
     my $milliseconds = jobs() * ($workload{delay} || $workload{failOnce} ? 2 : 1);
     my $count = $rate ? max(1, int($milliseconds * $rate / 1000)) : jobs();
-    my @setups = map { JobSetup->new($_, %workload) } selected(@$names);
+    my @setups = map { $class->new($_, %workload) } @$names;
     my %runs;
 
     $_->run(jobs()) for @setups;
@@ -75,6 +79,15 @@ sub measure {
         push @{ $runs{ $_->{name} } }, $_->run($count, $rate)
             for $round % 2 ? @setups : reverse @setups;
     }
+
+    return %runs;
+}
+
+sub measure {
+    my ($part, $names, %workload) = @_;
+
+    my $title = delete $workload{title};
+    my %runs = run_rounds('JobSetup', [selected(@$names)], %workload);
 
     $rounds{$part} = \%runs;
 
@@ -167,8 +180,7 @@ sub ratio_table {
     for my $line (['Redis CPU', 'redis', 'minimal'],
                   ['Redis CPU, one receive loop', 'redis', 'loop'],
                   ['All CPU, minimal client', 'all', 'minimal'],
-                  ['All CPU, one receive loop', 'all', 'loop'],
-                  ['All CPU, example worker', 'all', 'example'])
+                  ['All CPU, one receive loop', 'all', 'loop'])
     {
         my ($title, $figure, $client) = @$line;
 
@@ -176,7 +188,7 @@ sub ratio_table {
             my @ratios = map {
                 Compare::paired_ratio(sub { $_[0]{$figure} }, @$_{ $setup, 'bullmq' })
             } @rounds{@parts};
-            my $mean = exp(sum(map { log } @ratios) / @ratios);
+            my $mean = geometric_mean(@ratios);
             my $label = "$title, " . workers_of($setup);
 
             push @rows, [$label, map { sprintf '%.2f', $_ } @ratios, $mean];

@@ -1,16 +1,17 @@
-// The producers and consumers of Jobs.pm, for either broker.
+// The producers and consumers of Jobs.pm and JobPackages.pm, for either broker.
 //
 //   node jobs.mjs QUEUE SETTINGS_AS_JSON
 //
 // For each input line "COUNT RATE", it sends that many jobs at that rate per
 // second (0: unlimited). When all are done, it prints the median milliseconds
-// from a send to the handler.
+// from a send to the handler. Without producers, it only prints a NUL for each
+// finished job.
 
-import { readFileSync } from "node:fs"
 import { Agent, request } from "node:http"
 import { createRequire } from "node:module"
 import { createInterface } from "node:readline"
 import { setTimeout as sleep } from "node:timers/promises"
+import * as ngxQueues from "../../src/clients/node/index.js"
 
 /**
  * @typedef {{ sentAt: string, text: string }} Job
@@ -19,7 +20,7 @@ import { setTimeout as sleep } from "node:timers/promises"
  */
 
 const queueName = process.argv[2]
-const { client, packages, socket, bytes, producers, consumers, batch, delay, backoff, failOnce } =
+const { client, packages, socket, bytes, producers, consumers, batch, delay, backoff, failOnce, uneven } =
   JSON.parse(process.argv[3])
 const { QUEUES_URL, QUEUES_KEY } = process.env
 const QUEUE = `/v1/organizations/o/projects/p/queues/${queueName}`
@@ -31,12 +32,18 @@ const now = () => performance.now().toFixed(3).padStart(12, "0")
 const text = "x".repeat(bytes - JSON.stringify({ sentAt: now(), text: "" }).length)
 
 let round = { count: 0, delays: [], finish() {} }
+let started = 0
 
 /** @param {Job} job @param {number} attempt */
 function handle(job, attempt) {
   if (failOnce && attempt === 1) throw new Error("the first attempt fails")
   if (round.delays.push(performance.now() - Number(job.sentAt)) === round.count) round.finish()
 }
+
+/** Waits for each of 1 to 40 ms equally often, in a scattered order. @type {typeof handle} */
+const handleUnevenly = (job, attempt) => sleep(1 + started++ * 17 % 40).then(() => handle(job, attempt))
+
+const libraryHandler = uneven ? handleUnevenly : handle
 
 /** @param {Message} message */
 const handleMessage = (message) => handle(JSON.parse(message.body), message.receiveCount)
@@ -114,22 +121,16 @@ const clients = {
     return httpProducers()
   },
 
-  // The example runs one job at a time. Copies of it share this process, as
-  // the concurrent jobs of a BullMQ worker do.
-  example() {
-    const original = readFileSync(new URL("../../docs/guides/queues/worker.mjs", import.meta.url), "utf8")
-    const source = original.replace(/^(async function runJob\(.*)[^]*?^\}/m, "$1 handleMessage(message) }")
+  node() {
+    const queue = new ngxQueues.Queue(queueName, {}, { project: "o/p" })
+    const job = { run: async ({ data, attempt }) => libraryHandler(data, attempt), attempts: 3, delaysSeconds: [backoff] }
 
-    if (source === original) throw new Error("worker.mjs has no function runJob")
-    Object.assign(process.env, { QUEUES_PROJECT: "o/p", MAX_MESSAGES: batch, DONE: "/dev/null" })
-    Object.assign(globalThis, { handleMessage })
-    process.setMaxListeners(0)
+    // BullMQ does not log failures either.
+    if (consumers > 0) new ngxQueues.Worker(queue, { job }, { concurrency: consumers * batch, onError() {} }).run()
 
-    for (let i = 0; i < consumers; i++) {
-      import(`data:text/javascript,${encodeURIComponent(`${source}// copy ${i}`)}`)
-    }
-
-    return httpProducers()
+    return (jobs) => batch > 1
+      ? queue.sendMany(jobs.map((data) => ({ name: "job", data })))
+      : queue.send("job", jobs[0], { delaySeconds: delay })
   },
 
   bullmq() {
@@ -141,7 +142,7 @@ const clients = {
     } })
 
     if (consumers > 0) {
-      new Worker(queueName, async (job) => handle(job.data, job.attemptsMade + 1),
+      new Worker(queueName, async (job) => libraryHandler(job.data, job.attemptsMade + 1),
         { connection, concurrency: consumers * batch })
     }
 
@@ -180,6 +181,8 @@ async function sendOnSchedule(count, rate) {
 
   await Promise.all(sends)
 }
+
+if (producers === 0) setInterval(() => process.stdout.write("\0".repeat(round.delays.splice(0).length)), 250)
 
 for await (const line of createInterface({ input: process.stdin })) {
   const [count, rate] = line.split(" ").map(Number)
