@@ -20,7 +20,8 @@ data:
     real_ip_header   X-Forwarded-For;
 
     queues_queue acme/shop/failed retention=14d;
-    queues_queue acme/shop/orders retry=1m,10m max_receives=3 dead_letter=failed;
+    # The handlers of the workers set the attempts and the retry delays.
+    queues_queue acme/shop/orders max_receives=1000 on_expiry=dead_letter dead_letter=failed;
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -112,7 +113,7 @@ spec:
     - { name: http, port: 8080, targetPort: http }
     - { name: sqs, port: 9324, targetPort: sqs }
 ---
-# Your workers, such as docs/guides/queues/worker.py. KEDA sets their number.
+# Your workers, as in docs/jobs/node.md or python.md. KEDA sets their number.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -133,9 +134,7 @@ spec:
       containers:
         - name: worker
           image: registry.example.com/worker:1
-          args: [orders]
           env:
-            - { name: DONE, value: /tmp/done.sqlite }
             - { name: QUEUES_URL, value: "http://queues:8080" }
             - { name: QUEUES_PROJECT, value: acme/shop }
             - name: QUEUES_KEY

@@ -31,6 +31,7 @@ my @elsewhere = (
     ['docs/guides/customers.md', 'sh', qr/./, 't/docs/guides_customers.t'],
     (map { ['docs/guides/replay.md', $_, qr/./, 't/enqueue/providers_client.t'] }
          qw/sh nginx/),
+    (map { ['docs/jobs/node.md', $_, qr/./, 't/docs/node.t'] } qw/sh js ts/),
     ['docs/directives.md', 'nginx', qr/./, 't/docs/directives.t'],
     ['docs/api/queues.md', 'http', qr/^EZGH-Signature/m, 't/docs/shapes.t'],
     ['docs/api/queues.md', 'json', qr/"deliveryId"|"message_not_waiting"/,
