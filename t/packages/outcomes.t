@@ -10,25 +10,16 @@ use List::Util qw/max min/;
 use Test::More;
 
 use NgxQueues::Messages 'reason';
-use NgxQueues::Packages 'scenario';
-use NgxQueues::Relay;
+use NgxQueues::Packages qw/relay_locations scenario/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $server = NgxQueues::Server->new(redis => { clock => 1 }, start => 0);
-my $relay = NgxQueues::Relay->new($server);
-
-$server->configure(server => 'location /relayed/ { proxy_pass http://127.0.0.1:%%PORT%%/; }'
-    . 'location /relayed/v1/receipts/ { proxy_pass ' . $relay->url . '/v1/receipts/; }');
-$server->start;
-
-# The test steps through the heartbeats and reports of such a queue.
-
-my @RELAYED = (connection => { url => $server->url . '/relayed' });
+my $server = NgxQueues::Server->new(redis => { clock => 1 },
+                                    server => relay_locations('/v1/receipts/.*'));
 my @RECORDS = (finishedRetentionSeconds => 600);
 
 sub pass_entries {
-    my ($count) = @_;
+    my ($relay, $count) = @_;
 
     my @entries;
 
@@ -63,7 +54,7 @@ scenario $server, 'results', sub {
 
     like(failure($app, $app->job({ notJson => 1 })), qr/^JobError acknowledged .*not JSON/,
          'an unusable value does not repeat the job');
-    like(failure($app, $app->job({ resultBytes => $_ })), qr/^JobError acknowledged .*too large/,
+    like(failure($app, $app->job({ resultBytes => 0 + $_ })), qr/^JobError acknowledged .*too large/,
          "nor do $_ bytes") for 300_000, 1_500_000;
     is($app->events('error'), 3, 'onError gets all three');
 
@@ -94,19 +85,20 @@ scenario $server, 'attempts', sub {
 
 scenario $server, 'delays', sub {
     my ($app) = @_;
+    my ($relay, @relayed) = $app->relay;
 
-    my $sent = $app->queue(@RELAYED)
+    my $sent = $app->queue(@relayed)
         ->call(sendMany => 'q', [({ name => 'job', data => { fail => 'x' } }) x 20]);
 
     $app->work({ delaysSeconds => [1000, 43_200] }, concurrency => 2);
 
     for my $range ([800, 1200], ([34_560, 43_200]) x 2) {
-        my @delays = map { $_->{visibilityTimeoutSeconds} } pass_entries(20);
+        my @delays = map { $_->{visibilityTimeoutSeconds} } pass_entries($relay, 20);
 
         ok($range->[0] <= min(@delays) && min(@delays) < max(@delays)
            && max(@delays) <= $range->[1], "are spread over @$range") or diag("@delays");
         is($app->call(get => 'q', $sent->[0]{messageId})->{state}, 'retrying', 'the job waits');
-        $app->api(post => '/q/messages/run-now', {}) if $app->events('start') < 60;
+        $app->api(post => '/q/messages/run-now', {});
     }
 
     like($app->error(worker => ['q'], { job => { delaysSeconds => [43_201] } }, {})->{message},
@@ -117,10 +109,13 @@ scenario $server, 'delays', sub {
 
 scenario $server, 'postponed jobs use no attempt', sub {
     my ($app) = @_;
+    my ($relay, @relayed) = $app->relay;
 
-    my $report = sub { join ' ', @{ (pass_entries(1))[0] }{qw/visibilityTimeoutSeconds attempted/} };
+    my $report = sub {
+        join ' ', @{ (pass_entries($relay, 1))[0] }{qw/visibilityTimeoutSeconds attempted/};
+    };
 
-    $app->queue(@RELAYED)->work({ attempts => 1 })->job({ postpone => 600 });
+    $app->queue(@relayed)->work({ attempts => 1 })->job({ postpone => 600 });
     is($report->(), '600 0', 'Postpone');
     $app->call(send => 'q', 'newer');
     is($report->(), '60 0', 'a job without a handler');
@@ -157,13 +152,14 @@ scenario $server, 'receives that were lost', sub {
 
 scenario $server, 'queue settings that interfere', sub {
     my ($app) = @_;
+    my ($relay, @relayed) = $app->relay;
 
-    $app->queue(@RELAYED, redrivePolicy => undef, retryPolicy => { delaysSeconds => [600] });
+    $app->queue(@relayed, redrivePolicy => undef, retryPolicy => { delaysSeconds => [600] });
     $app->call(queue => 'few', { redrivePolicy => {
         deadLetterQueueId => 'few-dead', maxReceiveCount => 2 } }, {});
     $app->work({}, queues => [qw/q few/])->job({ permanent => 'x' });
 
-    is((pass_entries(2))[1]{visibilityTimeoutSeconds}, 43_200,
+    is((pass_entries($relay, 2))[1]{visibilityTimeoutSeconds}, 43_200,
        'without a dead-letter queue, the job is kept');
     like($app->await(error => 2)->{error}{message}, qr/dead-letter queue/, 'onError says so');
 
@@ -174,8 +170,9 @@ scenario $server, 'queue settings that interfere', sub {
 
 scenario $server, 'heartbeats', sub {
     my ($app) = @_;
+    my ($relay, @relayed) = $app->relay;
 
-    my $id = $app->queue(@RELAYED)->job($app->blocked(1, progress => 140.6, fail => 'late'));
+    my $id = $app->queue(@relayed)->job($app->blocked(1, progress => 140.6, fail => 'late'));
     my $request;
 
     $app->work({ delaysSeconds => [600] }, visibilityTimeoutSeconds => 2);
@@ -193,8 +190,8 @@ scenario $server, 'heartbeats', sub {
     $app->await('error');
     ok(!IO::Select->new($relay->{listener})->can_read(0.3), 'a report waits for the heartbeat');
     $relay->pass($request);
-    $relay->reject($relay->take, 503);
-    like((pass_entries(1))[0]{reason}, qr/late/, 'and is retried');
+    $relay->reject($relay->take, $_) for 503, 404;
+    like((pass_entries($relay, 1))[0]{reason}, qr/late/, 'and is retried');
 };
 
 scenario $server, 'drain', sub {
@@ -220,5 +217,6 @@ scenario $server, 'a job that has lacked a handler for an hour', sub {
     like(failure($app->work, $id), qr/deadLettered .*no handler/, 'fails like any other');
 };
 
+$server->redis->advance(3700);
 $server->finish;
 done_testing;

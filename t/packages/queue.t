@@ -19,7 +19,7 @@ my $DAY = 86_400;
 my %key = map { $_ => "qk_${_}_" . 'k' x 32 } qw/send receive/;
 my $server = NgxQueues::Server->new(tls => 1, redis => { clock => 1 },
     keys => [map { sha256_hex($key{$_}) . " $_ queues.messages.$_ *" } keys %key],
-    http => 'queues_project_limit small/* memory=100k;'
+    http => 'queues_project_limit small/* memory=64k;'
             . 'log_format connections "$uri $connection";',
     server => 'location /prefix/ { access_log %%DIR%%/connections connections;'
               . ' proxy_pass http://127.0.0.1:%%PORT%%/; }'
@@ -128,6 +128,8 @@ scenario $server, 'only configure and a worker change settings', sub {
 
     $app->api(delete => '/q');
     is(wait_for(sub { eval { $settings->() } }), '3600 job', 'a lost queue is recreated');
+    $app->crash;
+    $app->api(delete => '/q');
 };
 
 scenario $server, 'permissions', sub {
@@ -183,7 +185,7 @@ scenario $server, 'a fast producer under a project limit', sub {
     # Returns whether the limit was reached, although the queue is kept empty.
 
     my $reaches_limit = sub {
-        for (1 .. 30) {
+        for (1 .. 8) {
             my $responses = $producer->events('response');
 
             $producer->begin(sendMany => 'q', \@jobs);

@@ -5,23 +5,15 @@
 use strict;
 use warnings;
 
+use IO::Select;
 use Test::More;
 
-use NgxQueues::Packages 'scenario';
-use NgxQueues::Relay;
+use NgxQueues::Packages qw/relay_locations scenario/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $server = NgxQueues::Server->new(start => 0, redis => { aof => 1 });
-my $relay = NgxQueues::Relay->new($server);
-
-$server->configure(server => 'location /relayed/ { proxy_pass http://127.0.0.1:%%PORT%%/; }'
-    . 'location ~ ^/relayed(/.*/receive)$ { proxy_pass ' . $relay->url . '$1; }');
-$server->start;
-
-# The test steps through the receives of such a queue.
-
-my @RELAYED = (connection => { url => $server->url . '/relayed' });
+my $server = NgxQueues::Server->new(redis => { aof => 1 },
+                                    server => relay_locations('/.*/receive'));
 
 sub fill {
     my ($app, $queue, $count) = @_;
@@ -171,8 +163,9 @@ scenario $server, 'stop', sub {
 
 scenario $server, 'an open poll', sub {
     my ($app) = @_;
+    my ($relay, @relayed) = $app->relay;
 
-    $app->queue(@RELAYED)->job($app->blocked(1));
+    $app->queue(@relayed)->job($app->blocked(1));
     $app->work({}, concurrency => 2);
     $relay->pass($relay->take);
 
@@ -180,7 +173,13 @@ scenario $server, 'an open poll', sub {
 
     cmp_ok($poll->{json}{waitSeconds}, '<=', 5, 'is short');
     $app->unblock(1);
-    ok(wait_for(sub { $app->total('acknowledged') }), 'does not delay an ack');
+
+    # The ack may travel in a second receive.
+
+    ok(wait_for(sub {
+        $relay->pass($relay->take) if IO::Select->new($relay->{listener})->can_read(0);
+        $app->total('acknowledged');
+    }, 10), 'does not delay an ack');
 
     $app->call('stop');
     $app->job;
@@ -191,11 +190,12 @@ scenario $server, 'an open poll', sub {
 
 scenario $server, 'a receive that fails', sub {
     my ($app) = @_;
+    my ($relay, @relayed) = $app->relay;
 
-    $app->queue(@RELAYED)->job for 1, 2;
+    $app->queue(@relayed)->job for 1 .. 3;
     $app->work;
 
-    for my $status (429, 403) {
+    for my $status (429, 404, 403) {
         my $handle = $relay->pass($relay->take)->{json}{messages}[0]{receiptHandle};
         my $receive = $relay->take;
 

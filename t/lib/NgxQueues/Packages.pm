@@ -1,7 +1,8 @@
 package NgxQueues::Packages;
 
 # Drives the packages of src/clients through t/packages/driver.*, so that one
-# scenario tests both. LANGUAGES=node or LANGUAGES=python selects one.
+# scenario tests both. LANGUAGES=node or LANGUAGES=python selects one,
+# ONLY=PATTERN selects scenarios, and PACKAGE_PYTHON=FILE the interpreter.
 #
 #     scenario $server, 'title', sub { my ($app) = @_; ... };
 #
@@ -25,9 +26,10 @@ use Test::More ();
 
 use NgxQueues::Api 'expect';
 use NgxQueues::Process qw/spawn gone reap slurp spurt temp_dir/;
+use NgxQueues::Relay;
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/scenario @LANGUAGES $PYTHON %PYTHON_ENV/;
+our @EXPORT_OK = qw/relay_locations scenario script_ok @LANGUAGES $PYTHON %PYTHON_ENV/;
 
 my $top = $NgxQueues::Process::top;
 my $projects = 0;
@@ -43,16 +45,37 @@ my %COMMAND = (node => ['node', "$top/t/packages/driver.mjs"],
 sub scenario {
     my ($server, $title, $steps) = @_;
 
+    return if $ENV{ONLY} && $title !~ $ENV{ONLY};
+
     for my $language (@LANGUAGES) {
         my $app = __PACKAGE__->new($server, $language);
 
         Test::More::subtest("$language: $title", sub {
             eval { $steps->($app); 1 } or Test::More::fail($@);
-        }) or Test::More::diag($app->logged);
+        }) or Test::More::diag($app->logged, Test::More::explain(
+                  map { $app->events($_) } qw/error stopped/));
         $app->crash;
     }
 
     return;
+}
+
+# Runs a Bash script with $home as its directory and home, and returns its output.
+
+sub script_ok {
+    my ($name, $home, $script) = @_;
+
+    local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+    my $out = temp_dir() . '/out';
+    my %env = (HOME => $home, npm_config_offline => 'true', npm_config_audit => 'false',
+               npm_config_update_notifier => 'false', no_proxy => '*');
+    my $pid = spawn({ out => $out, env => \%env, death => 'TERM' }, 'bash', '-ec',
+                    "trap 'jobs -p | xargs -r kill' EXIT; cd $home\n$script");
+
+    Test::More::is(reap($pid, 120, $out), 0, $name) or Test::More::diag(slurp($out));
+
+    return slurp($out);
 }
 
 sub new {
@@ -83,6 +106,24 @@ sub another {
 
     return ref($self)->new($self->{server}, delete $env{language} // $self->{language},
                            QUEUES_PROJECT => $self->{project}, %env);
+}
+
+# Returns an NgxQueues::Relay, and the settings of a queue that uses it for the paths
+# in the server's relay_locations(PATTERN).
+
+sub relay {
+    my ($self) = @_;
+
+    my $relay = NgxQueues::Relay->new($self->{server});
+
+    return ($relay, connection => { url => $self->{server}->url . $relay->url =~ s{.*:}{/}r });
+}
+
+sub relay_locations {
+    my ($pattern) = @_;
+
+    return "location ~ ^/(\\d+)($pattern)\$" . ' { proxy_pass http://127.0.0.1:$1$2; }'
+           . 'location ~ ^/\d+(.*) { proxy_pass http://127.0.0.1:%%PORT%%$1$is_args$args; }';
 }
 
 sub logged { return slurp("$_[0]{dir}/log") }

@@ -54,6 +54,12 @@ def is_temporary(error: QueuesError) -> bool:
             or error.status >= 500)
 
 
+def is_outage(error: QueuesError) -> bool:
+    """For a URL that has worked: a proxy without a backend can return 404."""
+    return is_temporary(error) or (error.status == 404
+                                   and error.code == "invalid_response")
+
+
 def check_number(name: str, value: float, least: float,
                  most: float = math.inf) -> None:
     if isinstance(value, bool) or not isinstance(value, (int, float)):

@@ -132,7 +132,7 @@ class Queue:
     def _client(self) -> Client:
         return Client(*self._connection)
 
-    @functools.cached_property
+    @property  # not cached, so that each test can have its own project
     def _queues_path(self) -> str:
         names = re.fullmatch("([A-Za-z0-9_-]+)/([A-Za-z0-9_-]+)",
                              self._project or environment("QUEUES_PROJECT"))

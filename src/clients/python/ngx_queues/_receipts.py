@@ -3,7 +3,7 @@
 import functools
 import time
 
-from ._errors import QueuesError, is_temporary
+from ._errors import QueuesError, is_outage
 from ._http import Client, Json
 from ._lease import Lease, report_body
 from ._loop import Backoff, Loop
@@ -108,7 +108,7 @@ class Receipts:
         if not isinstance(response, QueuesError):
             self._backoff.failures = 0
             self.confirm(leases, response["results"])
-        elif is_temporary(response):
+        elif is_outage(response):
             self._backoff.extend(response)
             self._loop.log_failure(response)
             self._end_request(leases)

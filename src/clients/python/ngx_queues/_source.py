@@ -5,7 +5,7 @@ import math
 import time
 from collections.abc import Callable
 
-from ._errors import QueuesError, is_temporary, log
+from ._errors import QueuesError, is_outage, is_temporary, log
 from ._http import Json
 from ._lease import Lease
 from ._loop import Backoff, Loop
@@ -38,6 +38,7 @@ class Source:
         self._on_jobs = on_jobs
         self._backoff = Backoff()
         self._receive_started_at = 0.0
+        self._has_received = False
         self._is_missing = False
         self._check_at = 0.0
         self._queue_id: str | None = None
@@ -88,6 +89,7 @@ class Source:
             self._on_failure(response)
             return
 
+        self._has_received = True
         if self._backoff.failures:
             self._backoff.failures = 0
             self._loop.log_recovery()
@@ -100,7 +102,8 @@ class Source:
                                    + MIN_EMPTY_POLL_SECONDS)
 
     def _on_failure(self, error: QueuesError) -> None:
-        if is_temporary(error) or error.code == "queue_not_found":
+        if (is_temporary(error) or error.code == "queue_not_found"
+                or (self._has_received and is_outage(error))):
             self._backoff.extend(error)
             if not self._is_missing:
                 self._loop.log_failure(error)

@@ -1,0 +1,67 @@
+#!/usr/bin/perl
+
+# The files of "make clients", and a git URL, install and run a job outside the checkout.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Packages 'script_ok';
+use NgxQueues::Process qw/slurp spurt temp_dir/;
+use NgxQueues::Server;
+
+my $top = $NgxQueues::Process::top;
+my $server = NgxQueues::Server->new;
+my $dir = temp_dir();
+my ($version) = slurp("$top/src/base/ngx_queues_base_version.h") =~ /"(\d+\.\d+\.\d+)"/;
+
+local @ENV{qw/QUEUES_URL QUEUES_KEY QUEUES_PROJECT/} = ($server->url, $server->key, 'o/p');
+
+spurt("$dir/job.cjs", <<'END');
+const { Queue, Worker } = require("ngx-queues")
+const queue = new Queue("q")
+queue.send("job", 7).then(() => new Worker(queue, { job: (job) => console.log("ran", job.data) }).drain())
+END
+
+spurt("$dir/job.py", <<'END');
+from ngx_queues import Queue, Worker
+queue = Queue("q")
+queue.send("job", 7)
+Worker(queue, {"job": lambda job: print("ran", job.data)}).drain()
+END
+
+script_ok('make clients', $dir, "MAKEFLAGS= make -C $top clients BUILD=$dir MISSING=:");
+
+like(script_ok('the npm archive installs', $dir, <<"END"), qr/^ran 7$/m, 'and runs a job');
+echo {} > package.json
+npm install ./clients/ngx-queues-$version.tgz
+ls node_modules/ngx-queues/{LICENSE,index.d.ts}
+node job.cjs
+END
+
+# A new repository also has the changes that are not committed here.
+
+script_ok('a repository with the package', $dir, <<"END");
+git init --quiet repository
+mkdir repository/src
+cp -R $top/src/clients repository/src
+git -C repository add .
+git -C repository -c user.name=test -c user.email=test\@example.com commit --quiet -m Test
+END
+
+my %source = (wheel => "clients/ngx_queues-$version-py3-none-any.whl",
+              git => "git+file://$dir/repository#subdirectory=src/clients/python");
+
+for my $name (sort keys %source) {
+    like(script_ok("pip installs from $name", $dir, <<"END"), qr/^ran 7$/m, 'and runs a job');
+/usr/bin/python3 -m pip install --no-index --no-build-isolation --target from-$name '$source{$name}'
+ls from-$name/ngx_queues/py.typed
+PYTHONPATH=from-$name /usr/bin/python3 job.py
+END
+}
+
+is(slurp("$top/src/clients/python/LICENSE"), slurp("$top/LICENSE"), 'the license is current');
+
+$server->finish;
+done_testing;
