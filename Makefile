@@ -96,7 +96,7 @@ PROVE     = PERL5OPT='$(TEST_LIBS) -MNgxQueues::Warnings' \
 .PHONY: deb deb-ready deb-test distro-test release-build upgrade-test install-deb
 .PHONY: cluster-test install-build install-cli install-run install-test install-fuzz
 .PHONY: portability-test image-ready image-test release-test sanitize-build
-.PHONY: kubernetes-test install-harness install-root
+.PHONY: clients kubernetes-test install-harness install-root
 .PHONY: test-all lint compile-commands install-tools install-queuectl FORCE
 
 # the command line is built with the module where its libraries are there
@@ -115,6 +115,7 @@ help:
 	@echo 'make install           Install the module and queuectl (DESTDIR)'
 	@echo 'make install-queuectl  Install only queuectl (DESTDIR)'
 	@echo 'make deb               Build Debian packages in build/deb'
+	@echo 'make clients           Build the Node.js and Python packages in build/clients'
 	@echo 'make clean             Remove build/'
 	@echo ''
 	@echo 'make test              Run the quick suite (TESTS=t/push, JOBS, REDIS, REDIS_SERVER)'
@@ -219,6 +220,16 @@ $(BUILD)/cli/%.o: $(CLI_SOURCES) $(CLI_HEADERS) | install-cli
 	    | $(CC) $(CC_OPT) $(CLI_CC_OPT) -c -x c - -o $@
 
 
+clients:
+	@$(MISSING) clients
+	rm -rf $(BUILD)/clients
+	mkdir -p $(BUILD)/clients/node
+	cp -R src/clients/node/. LICENSE $(BUILD)/clients/node
+	@echo 'Building in $(BUILD)/clients:'
+	cd $(BUILD)/clients && npm pack --offline --loglevel=error ./node && rm -r node
+	python3 src/clients/python/build_backend.py $(BUILD)/clients
+
+
 install-run:
 	@$(MISSING) nginx run
 
@@ -309,6 +320,7 @@ release-test:
 	check sanitize TESTS='$(BACKLOG_SOAK)'; \
 	check sanitize TESTS='$(MOUNTS_SOAK)'; \
 	check sanitize TESTS='$(REPLIES_SOAK)'; \
+	check test TESTS='$(PACKAGES_SOAK)'; \
 	check lint; \
 	check valkey VALKEY_TESTS='$(VALKEY_SAMPLE)'; \
 	check cluster-test; \

@@ -105,11 +105,17 @@ for my $method (qw/fork forkserver spawn/) {
 for my $method (qw/fork forkserver/) {
     new_project();
 
+    my $drained = send_job('in_transaction');
     my $parent = start('/usr/bin/python3', 'django_worker.py', $method, temp_dir() . '/db');
 
+    wait_for { slurp($log) =~ /drained/ } 60;
+    ok($app->call(result => 'q', $drained), "drain() keeps an async handler in Django's transaction");
     is_deeply([map { result(query => $_) } qw/keep expire keep/],
               [map { "ContentType $_" } qw/new reused new/],
               "$method: Django's models load, and a connection is neither inherited nor kept too long");
+
+    send_job(unknown => 'expire') for 1, 2;
+    like(wait_for(sub { (slurp($log) =~ /^on_error: (.*)\n/mg)[1] }), qr/new/, 'also in on_error');
     stop($parent, 'KILL', 20);
 }
 

@@ -4,8 +4,9 @@ import multiprocessing
 import sys
 
 import django
+from asgiref.sync import sync_to_async
 from django.conf import settings
-from django.db import connection
+from django.db import connection, transaction
 
 from ngx_queues import Queue, Worker
 
@@ -25,8 +26,21 @@ def query(job):
     return f"{ContentType.__name__} {state}"
 
 
+async def in_transaction(job):
+    return await sync_to_async(lambda: connection.in_atomic_block)()
+
+
+def on_error(error, job):
+    print("on_error:", query(job), flush=True)
+
+
 if __name__ == "__main__":
     multiprocessing.set_start_method(sys.argv[1])
     django.setup()
-    connection.ensure_connection()
-    Worker(Queue("q"), {"query": query}).run()
+    worker = Worker(
+        Queue("q"), {"query": query, "in_transaction": in_transaction},
+        on_error=on_error)
+    with transaction.atomic():
+        worker.drain()
+    print("drained", flush=True)
+    worker.run()

@@ -55,7 +55,7 @@ my %source = (wheel => "clients/ngx_queues-$version-py3-none-any.whl",
 
 for my $name (sort keys %source) {
     like(script_ok("pip installs from $name", $dir, <<"END"), qr/^ran 7$/m, 'and runs a job');
-/usr/bin/python3 -m pip install --no-index --no-build-isolation --target from-$name '$source{$name}'
+/usr/bin/python3 -m pip install --no-index --no-compile --target from-$name '$source{$name}'
 ls from-$name/ngx_queues/py.typed
 PYTHONPATH=from-$name /usr/bin/python3 job.py
 END

@@ -4,7 +4,9 @@ import math
 import time
 from typing import TYPE_CHECKING
 
+from . import _django
 from ._errors import log
+from ._handlers import Job
 from ._http import Json
 from ._lease import Lease
 from ._loop import Loop
@@ -121,9 +123,14 @@ class Dispatcher:
                 source.receive(count, 0)
                 return
 
+    def _on_error(self, error: BaseException, job: Job) -> None:
+        if _django.is_set_up():
+            _django.close_old_connections()
+        self._worker._on_error(error, job)
+
     def _assign(self, source: Source, response: Json) -> None:
         free = self._free_slots()
-        leases = self._worker._leases(response, self._worker._on_error)
+        leases = self._worker._leases(response, self._on_error)
         source.receipts.add(leases)
         groups: dict[object, list[Lease]] = {}
         for lease in leases:

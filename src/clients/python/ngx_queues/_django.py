@@ -2,6 +2,8 @@
 
 import importlib
 import sys
+from collections.abc import Awaitable
+from typing import Any
 
 
 def is_set_up() -> bool:
@@ -38,3 +40,11 @@ async def close_old_async_connections() -> None:
     """Asynchronous queries have a thread and connections of their own."""
     asgiref = importlib.import_module("asgiref.sync")
     await asgiref.sync_to_async(close_old_connections)()
+
+
+def wait_in_this_thread(awaitable: Awaitable[Any]) -> Any:
+    """Its queries use this thread's connection, and so a test's transaction."""
+    async def wait() -> Any:
+        return await awaitable
+
+    return importlib.import_module("asgiref.sync").async_to_sync(wait)()

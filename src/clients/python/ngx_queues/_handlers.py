@@ -145,6 +145,8 @@ class Runner:
     def _wait_for(self, awaitable: Awaitable[Any]) -> Any:
         import asyncio  # slow to import, and most applications do not need it
 
+        if _django.is_set_up() and not self._resets_django:
+            return _django.wait_in_this_thread(awaitable)
         self._loop = self._loop or asyncio.new_event_loop()
         return self._loop.run_until_complete(awaitable)
 
