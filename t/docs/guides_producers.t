@@ -41,27 +41,27 @@ sub relay_batches {
     return $programs->ends($run);
 }
 
+for my $kind (qw/standard fifo/) {
+    my $queue = NgxQueues::Queue->new($server, kind => $kind);
+    my $run = $producers->start('producer', 'go', {
+        QUEUES_URL => $relay->url, $kind eq 'fifo' ? (GROUP_ID => 'g') : (),
+    }, $queue->name);
+
+    $producers->feed($run, "same\n" x 22 . "\nsame\r\nlast");
+    relay_batches($producers, $run, 'closed', 502, 504);
+
+    is_deeply([map { $_->{body} } peek_all($queue)], [('same') x 23, 'last'],
+              "$kind: each line is stored once");
+}
+
+my $fifo = NgxQueues::Queue->new($server, kind => 'fifo');
+my $run = $producers->start('producer', 'go', {}, $fifo->name);
+
+$producers->feed($run, "job\n" x 10);
+ok(reap($run->{pid}, 20), 'a FIFO queue needs GROUP_ID');
+like($producers->out($run), qr/400 .*groupId/, 'the error names the field');
+
 for my $language (@NgxQueues::Programs::languages) {
-    for my $kind (qw/standard fifo/) {
-        my $queue = NgxQueues::Queue->new($server, kind => $kind);
-        my $run = $producers->start('producer', $language, {
-            QUEUES_URL => $relay->url, $kind eq 'fifo' ? (GROUP_ID => 'g') : (),
-        }, $queue->name);
-
-        $producers->feed($run, "same\n" x 22 . "\nsame\r\nlast");
-        relay_batches($producers, $run, 'closed', 502, 504);
-
-        is_deeply([map { $_->{body} } peek_all($queue)], [('same') x 23, 'last'],
-                  "$language, $kind: each line is stored once");
-    }
-
-    my $fifo = NgxQueues::Queue->new($server, kind => 'fifo');
-    my $run = $producers->start('producer', $language, {}, $fifo->name);
-
-    $producers->feed($run, "job\n" x 10);
-    ok(reap($run->{pid}, 20), "$language: a FIFO queue needs GROUP_ID");
-    like($producers->out($run), qr/400 .*groupId/, 'the error names the field');
-
     $run = $queen_producers->start('producer', $language, {}, $language);
     $queen_producers->feed($run,
         join '', map { qq/{"id": "e$_", "account": "a"}\n/ } 1 .. 25);

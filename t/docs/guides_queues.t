@@ -1,11 +1,10 @@
 #!/usr/bin/perl
 
-# The programs in docs/guides/queues/, in each language: producers and workers
+# The programs in docs/guides/queues/: the producer and the worker
 # while Redis dies and nginx is reloaded, endpoints that end in the middle. What is
 # lost, done twice or left is a failure.
 #
-# producer.mjs producer.py producer.go worker.mjs worker.py worker.go
-# endpoint.mjs endpoint.py endpoint.go
+# producer.go worker.go endpoint.mjs endpoint.py endpoint.go
 
 use strict;
 use warnings;
@@ -21,7 +20,7 @@ use NgxQueues::Push;
 use NgxQueues::Queue;
 use NgxQueues::Wait;
 
-my @languages = @NgxQueues::Programs::languages;
+my @languages = 'go';
 my ($half, $proxy) = (free_port(), busy(free_port()));
 
 # proxies that reject separate acks, or every receive after the first
@@ -56,7 +55,7 @@ sub queues {
     return ($queue, $dead);
 }
 
-# producers and workers, of all languages at once
+# producers and workers
 
 my (%queue, %dead, %worker, %producer, %fifo, %fifo_worker);
 
@@ -110,7 +109,7 @@ for my $language (@languages) {
     ok(wait_for(sub { $dead{$language}->counts eq '1 0 0' }, 15),
        "$language: what cannot be read is a dead letter");
     like(reason(peek_all($dead{$language})),
-         qr/^worker: (?:SyntaxError|JSONDecodeError|invalid character)/, 'with its reason');
+         qr/^worker: invalid character/, 'with its reason');
     is($queue{$language}->counts, '0 0 0', 'and nothing is left');
 
     my %ids = map { $_ => 1 } done("$dir/$language");
@@ -178,7 +177,7 @@ ok(wait_for(sub { $queue{$_}->counts eq '0 1 0' }), "$_: it works")
 my @other = map { $queue{$_}->park(waitSeconds => 5) } @languages;
 
 is_deeply([map { $_->{json}{messages} } $s->client->wait_all(\@other, 20)],
-          [[], [], []], 'nobody else gets what somebody works at');
+          [[]], 'nobody else gets what somebody works at');
 
 for (@languages) {
     kill TERM => $worker{$_}{pid};
@@ -253,6 +252,8 @@ $programs->told($proxy, 'QUEUES_URL', [qw/producer worker/],
 });
 
 # endpoints: TLS for them, as their readers have it
+
+@languages = @NgxQueues::Programs::languages;
 
 my $tls = $p->tls->files('*.example.com');
 my %ports = map { $_ => [free_port(), free_port()] } @languages;

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# With the example workers, only a job that ran and failed uses an attempt.
+# With the example worker, only a job that ran and failed uses an attempt.
 # t/soak/workers runs this file with 1,000 jobs and 20 restarts.
 
 use strict;
@@ -23,7 +23,7 @@ my $VISIBILITY = 600;
 my $RESTARTS = $ENV{WORKER_RESTARTS} || 2;
 my $JOBS = 50 * $RESTARTS;
 
-my @languages = @NgxQueues::Programs::languages;
+my @languages = 'go';
 my $server = NgxQueues::Server->new(redis => { clock => 1 });
 my $programs = NgxQueues::Programs->new('queues', {
     QUEUES_URL => $server->url, QUEUES_KEY => $server->key,
@@ -135,7 +135,7 @@ subtest "one of $JOBS jobs kills its worker; then $RESTARTS restarts" => sub {
             push @statuses, reap($worker->{pid}, 20);
         }
 
-        is_deeply(\@statuses, [0, 0, 0], "restart $restart is graceful");
+        is_deeply(\@statuses, [0], "restart $restart is graceful");
     }
 
     $worker{$_} = start_worker($_, $queue{$_}) for @languages;
@@ -218,8 +218,6 @@ subtest 'a failed job waits for the retry policy' => sub {
         my $queue = NgxQueues::Queue->new($server, kind => 'fifo',
             retryPolicy => { delaysSeconds => [3600] });
 
-        # Node.js quotes the start of this body, and cuts a character in half.
-
         $queue->send(map {
             +{ body => $_->[1], groupId => $_->[0] =~ s/\d//r, deduplicationId => $_->[0] }
         } [a1 => 'x' . "\x{1F600}" x 50], [a2 => '{}'], [b1 => '{}']);
@@ -231,7 +229,7 @@ subtest 'a failed job waits for the retry policy' => sub {
 
         my ($failed) = in_flight($queue);
 
-        like($failed->{lastFailure}, qr/^worker: .*(?:JSON|invalid character)/,
+        like($failed->{lastFailure}, qr/^worker: .*invalid character/,
              "$language: the reason is reported");
         ok($failed->{nextAttemptAt}, 'and the job waits');
         is(visible_receive_counts($queue), '0', 'its successor used no attempt');
@@ -282,7 +280,7 @@ subtest 'over HTTPS, a connection is reused until nginx closes it' => sub {
         http => 'log_format connections "$uri $connection";',
         server => 'access_log %%DIR%%/connections connections;');
     my %env = (QUEUES_URL => 'https://127.0.0.1:' . $node->tls_port,
-               SSL_CERT_FILE => $node->ca, NODE_EXTRA_CA_CERTS => $node->ca);
+               SSL_CERT_FILE => $node->ca);
     my %queue = map { $_ => NgxQueues::Queue->new($server) } @languages;
     my (%producer, %worker);
     my $connections = sub {

@@ -1,0 +1,47 @@
+#!/usr/bin/perl
+
+# Follows docs/jobs/python.md.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Docs 'blocks';
+use NgxQueues::Packages 'script_ok';
+use NgxQueues::Process qw/spurt temp_dir/;
+use NgxQueues::Server;
+
+my $server = NgxQueues::Server->new(server => 'location /gone { return 410; }');
+my $home = temp_dir();
+my @blocks = blocks('docs/jobs/python.md');
+
+# A program's first line names its file. Using Debian's pip saves the seconds that
+# it takes to install another.
+
+my $script = join '', map {
+    $_->{text} =~ /\A# (\S+\.py)\n/ ? "cat > $1 <<'END'\n$_->{text}END\n" : $_->{text}
+} grep { $_->{kind} ne 'text' } @blocks;
+
+$script =~ s{http://127\.0\.0\.1:8080}{$server->url}e;
+$script =~ s{python3 -m venv}{/usr/bin/python3 -m venv --without-pip --system-site-packages};
+$script =~ s{pip install\K}{ --no-index};
+
+mkdir "$home/run";
+symlink "$NgxQueues::Process::top/src", "$home/src";
+spurt("$home/run/key", $server->key);
+
+my $output = script_ok('the commands work', $home, $script . <<'END');
+python3 - "$QUEUES_URL/gone" <<'PYTHON' || :
+import sys, jobs, notify
+jobs.emails.send("notify", {"url": sys.argv[1]})
+jobs.worker.drain()
+PYTHON
+END
+
+like($output, qr/^\Q$_->{text}\E/m, "line $_->{line} shows their output")
+    for grep { $_->{kind} eq 'text' } @blocks;
+like($output, qr/PermanentError: the address no longer exists/, 'the failing handler runs');
+
+$server->finish;
+done_testing;
