@@ -49,7 +49,7 @@ sub workload {
     return $load eq 'uneven' ? $UNEVEN : Jobs::workload($load);
 }
 
-sub report {
+sub target_row {
     my ($label, $value, $target) = @_;
 
     return row($label, values => [[sprintf('%.2f', $value),
@@ -79,7 +79,7 @@ sub compare {
     my @empty = grep { $_ ne 'uneven' } @$loads;
     my @rows;
 
-    report("$title, requests per job: " . workload($_)->{title},
+    target_row("$title, requests per job: " . workload($_)->{title},
            $results{$_}{requests}, $targets->{$_}) for @$loads;
 
     for my $line (["Worker CPU ÷ $peer", 'worker', '%.2f'],
@@ -94,7 +94,7 @@ sub compare {
 
         push @rows, [$label, map { sprintf $format, $_ }
                                  @values, $mean, $results{uneven}{$figure}];
-        report("$title, $label, geometric mean", $mean, $targets->{$figure})
+        target_row("$title, $label, geometric mean", $mean, $targets->{$figure})
             if $targets->{$figure};
     }
 

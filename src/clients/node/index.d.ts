@@ -147,7 +147,9 @@ export type Handler<Data = any, Name extends string = string> = ((job: Job<Data,
   timeoutSeconds?: number
 }
 
-export type Handlers<Jobs = Record<string, any>> = { [Name in NameOf<Jobs>]: Handler<DataOf<Jobs, Name>, Name> }
+export type Handlers<Jobs = Record<string, any>> = string extends NameOf<Jobs>
+  ? Record<string, Handler<DataOf<Jobs, string>>>
+  : { [Name in NameOf<Jobs>]: Handler<DataOf<Jobs, Name>, Name> }
 
 export interface WorkerOptions {
   /** Default: 1. */
