@@ -70,7 +70,8 @@ like(succeeds('the handler with retry settings runs',
 succeeds('TypeScript accepts correct calls, and rejects the others',
     "cd shop; cp $top/t/packages/node_types.cts .\n"
     . npm_install('t/tools/lint.d') . '/node_modules/.bin/tsc --strict --noEmit '
-    . '--skipDefaultLibCheck --module nodenext --target es2022 typed.mts node_types.cts');
+    . '--skipDefaultLibCheck --module nodenext --lib es2022,webworker '
+    . 'typed.mts node_types.cts');
 
 $server->finish;
 

@@ -13,6 +13,9 @@ const { Source } = require("./source")
 
 // An aborted poll can lose a job until its timeout. So a shutdown waits for the polls, and they are short.
 const POLL_SECONDS = 2
+// A receive with several jobs, but fewer than it asked for, has caught up with a fast producer.
+// This wait lets the next batch fill, instead of making a request for every few jobs.
+const GATHER_MS = 5
 
 /** Puts the jobs of each FIFO group into one list, and every other job into its own. @param {Delivery[]} deliveries */
 function groupInOrder(deliveries) {
@@ -79,16 +82,19 @@ class Loop {
   }
 
   // Waits for the end of this turn of the event loop, so that jobs that end together share their requests.
-  wake() {
+  wake(delayMs = 0) {
     if (this.#awake) return
     this.#awake = true
-    setImmediate(() => {
-      this.#awake = false
-      if (this.#receiving && this.#sources.length === 1) this.#fillFromOne(this.#sources[0])
-      else if (this.#receiving) this.#fillFromSeveral()
-      for (const source of this.#sources) source.reports.flushUnlessBackingOff()
-      if (this.#shutdown && this.#openReceives === 0 && this.#deliveries.size === 0) this.#resolve()
-    })
+    if (delayMs > 0) setTimeout(() => this.#step(), delayMs)
+    else setImmediate(() => this.#step())
+  }
+
+  #step() {
+    this.#awake = false
+    if (this.#receiving && this.#sources.length === 1) this.#fillFromOne(this.#sources[0])
+    else if (this.#receiving) this.#fillFromSeveral()
+    for (const source of this.#sources) source.reports.flushUnlessBackingOff()
+    if (this.#shutdown && this.#openReceives === 0 && this.#deliveries.size === 0) this.#resolve()
   }
 
   async #untilStopped() {
@@ -140,6 +146,7 @@ class Loop {
     this.#accept(source, source.receive(count, waitSeconds), (received) => {
       source.reserved -= count
       source.served -= (count - received) / weight
+      if (waitSeconds > 0 && received > 1 && received < count) this.wake(GATHER_MS)
     })
   }
 
