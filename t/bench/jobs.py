@@ -37,7 +37,8 @@ def use_celery():
 
     app = Celery(QUEUE, broker=f"redis+socket://{SETTINGS['socket']}")
     arguments = ["worker", f"--concurrency={SETTINGS['consumers']}"]
-    return app.task(name="job")(handle).delay, lambda: app.worker_main(arguments)
+    task = app.task(name="job")(handle)
+    return task.delay, lambda: app.worker_main(arguments)
 
 
 def produce():
