@@ -113,7 +113,7 @@ spec:
     - { name: http, port: 8080, targetPort: http }
     - { name: sqs, port: 9324, targetPort: sqs }
 ---
-# Your workers, as in docs/jobs/node.md or python.md. KEDA sets their number.
+# Your workers, such as that of docs/jobs/node.md. KEDA sets their number.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
