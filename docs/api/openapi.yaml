@@ -385,12 +385,14 @@ paths:
       - $ref: '#/components/parameters/messageId'
     get:
       operationId: GetMessage
-      summary: Get a message without receiving it
+      summary: Get a message without receiving it, or the record of a finished job
       x-permission: queues.messages.peek
+      parameters:
+        - {name: waitSeconds, in: query, description: 'Waits until the job has finished, and otherwise returns the message. Above 0, it needs finishedRetentionSeconds. The wait ends early if nginx quits or the JWT expires.', schema: {type: integer, minimum: 0, maximum: 20, default: 0}}
       responses:
         '200':
           description: OK
-          content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/MessageOrRecord'}}}
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
     delete:
@@ -783,11 +785,11 @@ components:
     pageSize: {name: pageSize, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
     pageToken: {name: pageToken, in: query, description: The previous nextPageToken, schema: {type: string}}
     prefix: {name: prefix, in: query, schema: {type: string, maxLength: 80}}
-    view: {name: view, in: query, description: 'Adds counts and totals (with queues.get), which can be estimates, and subscription (with queues.subscriptions.list)', schema: {type: string, enum: [full]}}
+    view: {name: view, in: query, description: 'schedules returns only the queues that have schedules (with queues.get), without their messages and options. full adds counts and totals (with queues.get), which can be estimates, and subscription (with queues.subscriptions.list)', schema: {type: string, enum: [full, schedules]}}
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
     range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
-    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, running, retrying, delayed], default: visible}}
+    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, running, retrying, delayed, finished], default: visible}}
 
   responses:
     Error:
@@ -942,9 +944,11 @@ components:
         maxMessageBytes: {type: integer, minimum: 1024, maximum: 1048576}
         maxBacklog: {type: integer, minimum: 0, maximum: 1000000000, description: 'Stored messages at which sends get 429 queue_full. 0: no limit'}
         deduplicationWindowSeconds: {type: integer, minimum: 0, maximum: 86400, description: 'How long a standard queue drops duplicates. 0: no window'}
+        finishedRetentionSeconds: {type: integer, minimum: 0, maximum: 2592000, description: 'How long a standard queue keeps the records of finished jobs. A change applies to stored records too. 0: none'}
         contentBasedDeduplication: {type: boolean}
         fairGroups: {type: boolean, description: Message groups take turns. Standard queues only}
         maxInFlightPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 'Above 0, it turns fairGroups on. 0: no limit, which leaves fairGroups on'}
+        priorities: {type: boolean, description: 'Allows a priority in sends. Standard queues only. If it is turned off, stored messages are delivered in any order'}
         rateLimit:
           type: [object, 'null']
           description: Limits the messages that receives return. Push deliveries ignore it. An update replaces the whole limit; null removes it
@@ -971,6 +975,32 @@ components:
           required: [delaysSeconds]
           properties:
             delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: The last delay repeats, items: {type: integer, minimum: 1, maximum: 86400}}
+        schedules:
+          type: [array, 'null']
+          description: >-
+            At most 100. Setting it also needs queues.messages.send. An update replaces the whole list; null removes it.
+            Returned by a get, view=schedules, and requests that set it, after the queues_schedule directives of this node
+          items: {$ref: '#/components/schemas/Schedule'}
+
+    Schedule:
+      type: object
+      description: Has either cron or everySeconds
+      required: [name]
+      properties:
+        name: {type: string, pattern: '^[A-Za-z0-9_-]{1,64}$'}
+        cron: {type: [string, 'null'], description: The expression as written; null with everySeconds}
+        everySeconds: {type: integer, minimum: 1, maximum: 604800}
+        timeZone: {type: string, description: 'With cron, an IANA name. Default: UTC'}
+        body: {type: string, minLength: 1, description: 'Default: {}'}
+        attributes: {type: object, maxProperties: 10, additionalProperties: {type: string}}
+        groupId: {type: string, minLength: 1, maxLength: 128, description: 'Needs a FIFO queue or fairGroups. Default in a FIFO queue: the name'}
+        overlap: {type: string, enum: [allow, skip], description: 'Default: allow'}
+        catchUpSeconds: {type: integer, minimum: 10, maximum: 31536000, description: 'How late a run may still be sent. Default: no limit'}
+        declared: {type: boolean, readOnly: true, description: Whether it is a queues_schedule directive}
+        overridden: {type: boolean, const: true, readOnly: true, description: Present if a declared schedule of the same name runs instead}
+        nextRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: Null if it is overridden or this node lacks the time zone}
+        lastRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: The last run that was sent}
+        overdueSince: {type: string, format: date-time, readOnly: true, description: Present if an unsent run is over 10 seconds late}
 
     NewQueue:
       allOf: [{$ref: '#/components/schemas/QueueSettings'}]
@@ -985,8 +1015,8 @@ components:
       type: object
       description: Get adds counts, totals and schedules. List with view=full adds counts, totals and subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
-                 maxMessageBytes, maxBacklog, deduplicationWindowSeconds, contentBasedDeduplication,
-                 fairGroups, maxInFlightPerGroup, rateLimit, redrivePolicy, deadLettersOnExpiry, retryPolicy, state, createdAt, updatedAt]
+                 maxMessageBytes, maxBacklog, deduplicationWindowSeconds, finishedRetentionSeconds, contentBasedDeduplication,
+                 fairGroups, maxInFlightPerGroup, priorities, rateLimit, redrivePolicy, deadLettersOnExpiry, retryPolicy, state, createdAt, updatedAt]
       properties:
         queueId: {$ref: '#/components/schemas/Uuid'}
         queue: {$ref: '#/components/schemas/QueueShortId'}
@@ -1020,19 +1050,6 @@ components:
             oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count'}
             approximateBytes: {$ref: '#/components/schemas/Count'}
             approximateDiskBytes: {$ref: '#/components/schemas/Count', description: 'The size of the backlog folders that have files of this queue. Queues that share a folder each report it, and it can lag by 20 seconds.'}
-        schedules:
-          type: array
-          description: The queue's queues_schedule directives on this node
-          items:
-            type: object
-            required: [name, cron, timeZone, nextRunAt, lastRunAt]
-            properties:
-              name: {type: string}
-              cron: {type: [string, 'null'], description: The expression as written; null with every=}
-              everySeconds: {type: integer, description: Present with every=}
-              timeZone: {type: string, description: An IANA name or UTC}
-              nextRunAt: {$ref: '#/components/schemas/Timestamp'}
-              lastRunAt: {type: [string, 'null'], format: date-time, description: The last run that was sent}
         totals:
           type: object
           description: Since the queue was created or purged. Redrives and deletes by id are in none of these totals.
@@ -1102,7 +1119,8 @@ components:
         groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues. Allowed in standard queues with fairGroups}
         deduplicationId: {type: string, minLength: 1, maxLength: 128, description: Needs a FIFO queue or deduplicationWindowSeconds. Not with key.}
         key: {$ref: '#/components/schemas/JobKey'}
-        ifExists: {type: string, enum: [replace, keep], description: 'With key: what happens to its unreceived message. The default, replace, also needs the permission queues.messages.delete.'}
+        ifExists: {type: string, enum: [replace, keep, keepUnfinished], description: 'With key: what happens to its unreceived message. keepUnfinished also keeps a running or retrying one. The default, replace, also needs the permission queues.messages.delete.'}
+        priority: {type: integer, minimum: 0, maximum: 9, description: 'The highest is received first. A value above 0 needs a queue with priorities, excludes groupId, and is stored as the attribute ezgh.priority. Default: 0'}
 
     SendRequest:
       oneOf:
@@ -1122,13 +1140,14 @@ components:
           maxItems: 10
           items:
             type: object
-            description: A message as peek returns it. Its sentAt, firstReceivedAt, nextAttemptAt, lastFailure, receiveCount, receiptHandle, seq and state are not restored. A message with bodyLost is rejected.
+            description: A message as peek returns it. Its sentAt, firstReceivedAt, nextAttemptAt, lastFailure, progress, receiveCount, receiptHandle, seq and state are not restored. A message with bodyLost is rejected.
             required: [body]
             properties:
               body: {type: string}
               attributes:
                 type: object
                 description: >-
+                  ezgh.priority (1 to 9, not with a group) restores the priority in a queue with priorities.
                   ezgh.groupId restores the group in a standard queue, and must equal any groupId. ezgh.key restores the job key there,
                   unless the message is a dead letter or has a receiveCount above 0. It is dropped if that key is taken. Of a dead letter's attributes, only
                   the reason is kept. ezgh.verified, ezgh.proof, ezgh.template and ezgh.reply are dropped. Other ezgh.* attributes get 400
@@ -1175,17 +1194,44 @@ components:
         deliverAt: {type: string, format: date-time, description: Only while the message is delayed}
         nextAttemptAt: {type: string, format: date-time, description: 'Peek and GetMessage, while the message waits for a retry'}
         lastFailure: {type: string, description: 'Peek and GetMessage, if the message has failed: "worker: REASON", "body_lost: CAUSE", "body_unreadable: CAUSE", or the class and status of a push failure'}
+        progress: {type: integer, minimum: 0, maximum: 100, description: 'Peek and GetMessage, if it was reported since the last receive'}
         firstReceivedAt: {type: [string, 'null'], format: date-time, description: Absent in webhooks}
         receiveCount: {$ref: '#/components/schemas/Count'}
         groupId: {type: string, description: FIFO queues only}
         seq: {type: string, pattern: '^\d+$', description: FIFO queues only}
         state: {type: string, enum: [visible, inFlight, delayed], description: GetMessage only}
 
+    FinishedJob:
+      type: object
+      required: [messageId, state, attributes, sentAt, finishedAt, receiveCount]
+      properties:
+        messageId: {$ref: '#/components/schemas/Uuid'}
+        state: {type: string, enum: [acknowledged, deadLettered, deleted]}
+        attributes: {type: object, additionalProperties: {type: string}}
+        sentAt: {$ref: '#/components/schemas/Timestamp'}
+        finishedAt: {$ref: '#/components/schemas/Timestamp'}
+        receiveCount: {$ref: '#/components/schemas/Count'}
+        lastFailure: {type: string, description: The ezgh.deadLetterReason of a dead-lettered job}
+        reply:
+          type: object
+          description: GetMessage only
+          required: [status, body]
+          properties:
+            status: {type: integer, minimum: 200, maximum: 599}
+            headers: {type: object, additionalProperties: {type: string}}
+            body: {type: string}
+            bodyEncoding: {type: string, enum: [base64], description: Present if the body is not UTF-8}
+
+    MessageOrRecord:
+      oneOf:
+        - {$ref: '#/components/schemas/Message'}
+        - {$ref: '#/components/schemas/FinishedJob'}
+
     MessagePage:
       type: object
       required: [messages, nextPageToken]
       properties:
-        messages: {type: array, items: {$ref: '#/components/schemas/Message'}}
+        messages: {type: array, items: {$ref: '#/components/schemas/MessageOrRecord'}}
         nextPageToken: {$ref: '#/components/schemas/NextPageToken'}
 
     ReceiveRequest:
@@ -1207,6 +1253,7 @@ components:
             required: [receiptHandle]
             properties: {receiptHandle: {type: string}}
         ackResults: {type: array, items: {$ref: '#/components/schemas/ReceiptResult'}}
+        keepsFinished: {type: boolean, const: true, description: Present if there are messages and the queue has finishedRetentionSeconds}
 
     AckRequest:
       type: object
@@ -1231,6 +1278,7 @@ components:
               visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
               reason: {$ref: '#/components/schemas/FailureReason'}
               attempted: {type: boolean, description: 'False ends the delivery without using a receive, and excludes a reason'}
+              progress: {type: integer, minimum: 0, maximum: 100, description: 'A percentage. Not with a reason, or if attempted is false'}
 
     DeadLetterRequest:
       type: object

@@ -6,7 +6,7 @@
 const SETTINGS = [
   ["visibilityTimeoutSeconds", "Visibility timeout", "seconds", "30", "How long a received message stays hidden: 0 to 43,200."],
   ["receiveWaitSeconds", "Receive wait time", "seconds", "0", "How long a long poll waits for a message: 0 to 20."],
-  ["retentionSeconds", "Retention", "seconds", "345600", "How long a message is kept: 60 to 34,560,000."],
+  ["retentionSeconds", "Retention", "seconds", "345600", "How long a message is kept, such as 14d. In seconds: 60 to 34,560,000."],
   ["delaySeconds", "Delay", "seconds", "0", "How long a new message is hidden: 0 to 900."],
   ["maxMessageBytes", "Max message size", "bytes", "262144", "1,024 to 1,048,576."],
   ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000."],
@@ -14,7 +14,12 @@ const SETTINGS = [
   ["contentBasedDeduplication", "Content-based deduplication", "switch", false, "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes)."],
   ["fairGroups", "Fair groups", "switch", false, "Message groups take turns, so one group's backlog does not delay the others."],
   ["maxInFlightPerGroup", "Max in flight per group", "messages", "0", "Waiting retries do not count; 0 means no limit: 0 to 10,000.", { wide: true }],
+  ["finishedRetentionSeconds", "Keep finished jobs", "seconds", "0", "How long a finished job's state and result are kept; 0 deletes them and keeps none: 0 to 2,592,000.", { wide: true }],
+  ["priorities", "Priorities", "switch", false, "A message can have a priority from 0 to 9. The highest is received first."],
 ]
+
+// Only standard queues have these, and 0.5.0 rejects them even with their defaults.
+const JOB_SETTINGS = ["finishedRetentionSeconds", "priorities"]
 
 const IGNORED_DELAYS = "Push deliveries ignore the queue's retry delays. To change theirs, edit the subscription."
 const IGNORED_RATE = "Push deliveries ignore the queue's rate limit. To limit them, edit the subscription."
@@ -56,11 +61,12 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
   })
 
   const fifo = () => (queue ? queue.kind : kind.input.value) === "fifo"
-  const deduplicates = () => fifo() || Number(windowField.input.value) > 0
+  const deduplicates = () => fifo() || parseAmount(windowField.text, "seconds") > 0
   const turn = () => {
     windowField.node.hidden = fifo()
     dedup.node.hidden = !deduplicates()
     fair.node.hidden = fifo()
+    for (const id of JOB_SETTINGS) settings[id].node.hidden = fifo()
     groupLimit.node.hidden = fifo() || !fair.input.checked
   }
   fair.input.addEventListener("change", turn)
@@ -78,6 +84,7 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
         const setting = settings[id]
         if (!setting.node.hidden) values[id] = unit === "switch" ? setting.input.checked : setting.number
       }
+      for (const id of JOB_SETTINGS) if (!values[id] && !queue?.[id]) delete values[id]
       if (!deduplicates()) values.contentBasedDeduplication = false
       if (!fifo() && !fair.input.checked) values.maxInFlightPerGroup = 0
       if (delays.text !== (delaysText(queue?.retryPolicy) ?? "")) {
@@ -119,6 +126,9 @@ async function editQueue({ queue, deadLetterName, subscription }, done) {
       if (policy && policy.deadLetterQueueId === deadLetterName && policy.maxReceiveCount === queue.redrivePolicy?.maxReceiveCount
         && policy.onExpiry === queue.redrivePolicy.onExpiry) {
         delete values.redrivePolicy
+      }
+      if (values.retentionSeconds < queue.retentionSeconds) {
+        await confirmRetention(queue.name, await get(queueAt(queue.queue)), "retentionSeconds", values.retentionSeconds)
       }
       await call("PATCH", queueAt(queue.queue), values)
       const ignored = subscription ? ["retryPolicy" in values && IGNORED_DELAYS, values.rateLimit && IGNORED_RATE] : []

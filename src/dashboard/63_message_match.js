@@ -4,6 +4,7 @@
 const REASON_ATTRIBUTE = "ezgh.deadLetterReason"
 const GROUP_ATTRIBUTE = "ezgh.groupId"
 const KEY_ATTRIBUTE = "ezgh.key"
+const PRIORITY_ATTRIBUTE = "ezgh.priority"
 const JSON_LEVELS = 3
 
 /** @param {Message} message */
@@ -13,7 +14,7 @@ const sourceOf = (message) => message.attributes?.["ezgh.deadLetterSourceQueue"]
 const isBinary = (message) => message.attributes?.["ezgh.bodyEncoding"] === "base64"
 
 /** @param {Message} message */
-const messageTime = (message) => Date.parse(message.attributes?.["ezgh.deadLetteredAt"] ?? message.sentAt)
+const messageTime = (message) => Date.parse(message.finishedAt ?? message.attributes?.["ezgh.deadLetteredAt"] ?? message.sentAt)
 
 const BEFORE_STATUS = /(worker|response|exception|failed|failure|got|received|replied|with|smtp)$/i
 const AFTER_STATUS = /^(status|response|(client |(internal )?server )?error|bad (request|gateway)|unauthorized|forbidden|too many requests|service unavailable|gateway timeout)(?![a-z\d])/i
@@ -52,16 +53,17 @@ function reasonKey(reason) {
   })
 }
 
+/** @param {Message} message */
+const isDeadLetter = (message) => Boolean(message.attributes?.[REASON_ATTRIBUTE] || sourceOf(message))
+
+/** @param {Message} message */
+const reasonOf = (message) => message.lastFailure || message.attributes?.[REASON_ATTRIBUTE] || ""
+
 /**
  * @param {Message} message
- * @param {string} state
- * @returns {string | undefined} undefined unless it waits for a retry, or is a dead letter that is not in flight
+ * @returns {string} empty unless it has a reason, waits for a retry or is a dead letter
  */
-function reasonGroup(message, state) {
-  if (state === "inFlight") return message.nextAttemptAt && (reasonKey(message.lastFailure ?? "") || "(no reason)")
-  const reason = message.attributes?.[REASON_ATTRIBUTE]
-  return reason || sourceOf(message) ? reasonKey(reason ?? "") || "(no reason)" : undefined
-}
+const reasonGroup = (message) => reasonKey(reasonOf(message)) || (message.nextAttemptAt || isDeadLetter(message) ? "(no reason)" : "")
 
 /**
  * Binary bodies often contain text, such as an order number.

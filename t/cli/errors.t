@@ -324,22 +324,29 @@ $r = $c->run({ env => \%env, stdin => "a\nb\n" }, qw/send q --lines --retries 1/
 is($r->{status}, 5, 'lines without an answer: 5');
 like($r->{err}, qr/lines 1 to 2 may or may not have been stored/, 'nobody knows');
 
+# A node of 0.5.0 rejects state=running in the middle of a scan.
+
+my ($seen, $unseen) = map { qq({"messageId":"$_","body":"$_"}) } qw/seen unseen/;
+
+$e->on('*', { body => qq({"messages":[$seen],"nextPageToken":"next"}) }, { status => 400, body => '{}' },
+       { body => qq({"messages":[$seen,{"body":"retry","nextAttemptAt":"x"},$unseen]}) });
+$r = $c->ok({ env => \%env }, qw/peek q --state running --raw --verbose/);
+is($r->{out}, "seen\nunseen\n", 'each running job is printed once');
+is(join(' ', $r->{err} =~ /state=(\S+)/g), 'running running&pageToken=next inFlight',
+   'after the scan has started again');
+
 # A queue at its in-flight limit, without the time that it takes to fill one.
 
 $e->on("$path/q/messages/receive", { body => '{"messages":[]}' });
 
-for my $case ([fifo => 19_999, 0], [fifo => 20_000, 1], [standard => 119_999, 0],
-              [standard => 120_000, 1], [fifo => 20_000, 0, 1], [standard => 120_300, 1, 300],
-              [standard => 1_119_999, 0, 1_119_999], [standard => 1_120_000, 1, 1_120_000])
-{
-    my ($kind, $in_flight, $stopped, $retrying) = @$case;
-    my $counts = qq("inFlight":$in_flight) . ($retrying ? qq(,"retrying":$retrying) : '');
-    my $queue = qq({"name":"q","kind":"$kind","counts":{$counts}});
+for my $stopped (0, 1) {
+    my $problem = $stopped ? '{"code":"in_flight_limit","title":"In-flight limit"}' : '';
+    my $queue = qq({"name":"q","counts":{"inFlight":120000},"problems":[$problem]});
 
     $e->on('*', { body => qq({"queues":[$queue]}) }, { body => $queue });
     is(() = ($c->ok({ env => \%env }, qw/queues list/)->{out}
              . $c->ok({ env => \%env }, qw/receive q/)->{err}) =~ /in-flight limit/gi,
-       2 * $stopped, "the list and a receive with $counts, $kind");
+       2 * $stopped, "the list and a receive with the problems [$problem]");
 }
 
 $e->on('*', { body => '{"points":[{"at":"old","inFlight":5},'

@@ -117,6 +117,9 @@ for my $kind (qw/standard fifo/) {
         "$project/queues?prefix=$kind&pageSize=1", "$project/queues?view=full",
         "$dead/messages?pageToken=$page->{nextPageToken}", "$dead/messages/$id",
         '/v1/organizations/-/projects', '/v1/organizations/-/diagnostics';
+    call(PATCH => $dead, { schedules => [ { name => 'a', cron => '0 0 29 2 *', body => 'b',
+        timeZone => 'Asia/Tokyo', attributes => { a => 'b' }, catchUpSeconds => 10 } ] });
+    call(GET => "$project/queues?view=schedules");
     call(DELETE => "$dead/messages/$id") for 1, 2;
     call(POST => "$dead/redrive", $_) for { messageIds => [$id] }, {};
     call(POST => "$dead/messages/run-now", {});
@@ -126,6 +129,19 @@ for my $kind (qw/standard fifo/) {
     call(POST => "$queue/$_") for qw/pause resume purge/;
     call(DELETE => $_) for $dead, ($subscription, $queue) x 2;
 }
+
+my $jobs = "$project/queues/jobs/messages";
+
+call(POST => "$project/queues", { name => 'jobs', priorities => \1, finishedRetentionSeconds => 60 });
+call(POST => $jobs, { body => 'x', priority => 1, key => 'k', ifExists => 'keepUnfinished' });
+
+my $job = call(POST => "$jobs/receive", {})->{messages}[0];
+
+call(POST => '/v1/receipts/visibility',
+     { entries => [{ %$job{receiptHandle}, visibilityTimeoutSeconds => 60, progress => 1 }] });
+call(GET => "$jobs/$job->{messageId}");
+call(POST => '/v1/receipts/reply', { entries => [{ %$job{receiptHandle}, status => 200 }] });
+call(GET => $_) for "$jobs/$job->{messageId}?waitSeconds=1", "$jobs?state=finished";
 
 call(POST => "$project/queues", { name => 'x' x 75 . '.fifo', kind => 'fifo' });
 call(POST => "$project/queues", { name => 'options' });

@@ -124,6 +124,8 @@ subtest 'a rejected run is reported and retried' => sub {
        'in the log');
     is(NgxQueues::Metrics->new($client)->value('queues_schedule_runs_total{outcome="failed"}'),
        1, 'in the metrics');
+    like($client->get($queue->path)->{json}{problems}[-1]{message}, qr/a schedule's run/,
+         'in the problems');
     advance(11);
     is(schedules($queue)->[0]{overdueSince}, $run, 'in the entry');
 
@@ -146,6 +148,16 @@ subtest 'an update cannot make an entry invalid' => sub {
          qr/schedule "year" has a groupId/, 'through SQS');
     is(outcome($client->patch($queue->path, { %breaking, schedules => [$yearly] })), '200 -',
        'unless it replaces the entry');
+};
+
+subtest 'a repeated create' => sub {
+    my @responses = map {
+        $client->post('/v1/organizations/o/projects/p/queues',
+                      { name => 'once', schedules => [$yearly] },
+                      headers => { 'Idempotency-Key' => 'k' });
+    } 1, 2;
+
+    is("$_->{status} $_->{json}{schedules}[0]{name}", '201 year', 'has the list') for @responses;
 };
 
 subtest 'permissions and the list' => sub {

@@ -34,6 +34,7 @@
 static queuectl_exit_e queuectl_messages_get(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_delete(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_retry(queuectl_t *q);
+static queuectl_exit_e queuectl_messages_replay(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_run_now(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_check_ids(queuectl_t *q);
 static queuectl_exit_e queuectl_messages_call(queuectl_t *q,
@@ -58,8 +59,10 @@ static const queuectl_flag_t  queuectl_messages_filter_flags[] = {
 static const queuectl_flag_t  queuectl_messages_get_flags[] = {
     { "job-key", 0, QUEUECTL_TEXT, "KEY",
       "Show the unreceived message with this key" },
+    { "wait", 'w', QUEUECTL_SECONDS, "TIME",
+      "Wait up to this long until the job has finished" },
     { "raw", 'r', QUEUECTL_SWITCH, NULL,
-      "Print only the body, followed by a newline" },
+      "Print only the body, or a finished job's reply, and a newline" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -67,6 +70,13 @@ static const queuectl_flag_t  queuectl_messages_retry_flags[] = {
     QUEUECTL_MESSAGES_SELECTION(QUEUECTL_MESSAGES_ALL_STATES),
     { "destination", 0, QUEUECTL_TEXT, "QUEUE",
       "Move messages to this queue instead of their source queues" },
+    { NULL, 0, 0, NULL, NULL }
+};
+
+static const queuectl_flag_t  queuectl_messages_replay_flags[] = {
+    QUEUECTL_MESSAGES_SELECTION(QUEUECTL_MESSAGES_ALL_STATES),
+    { "destination", 0, QUEUECTL_TEXT, "QUEUE",
+      "Move messages to this queue (required)" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -122,22 +132,33 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       queuectl_messages_filter_flags, queuectl_export },
 
     { "messages", "get", "QUEUE [ID]", 1, 2, QUEUECTL_API,
-      "Show a message, its state and why it failed",
+      "Show a message, its state, and its failure or result",
       "A stored request is shown with its header lines. Credentials in them\n"
-      "are hidden, except with --json.\n",
+      "are hidden, except with --json.\n\n"
+      "In a queue with --finished-retention, a finished job has the state\n"
+      "acknowledged, deadLettered or deleted. --wait needs such a queue. It\n"
+      "exits with 0 for all three states, and with 1 if the time runs out.\n"
+      "--raw exits with 1 if a finished job has no reply.\n",
       queuectl_messages_get_flags, queuectl_messages_get },
 
-    { "messages", "retry", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
-      "Retry selected dead letters, or replay an archive's messages",
+    { "messages", "redrive", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
+      "Move selected dead letters back to their source queues",
       "QUEUE is the dead-letter queue. Select messages by id or with filters.\n"
-      "Messages that fail again during the run stay in QUEUE. To retry all\n"
+      "Messages that fail again during the run stay in QUEUE. To redrive all\n"
       "messages, use queuectl queues redrive. For messages that wait for a\n"
       "retry, use queuectl messages run-now.\n\n"
-      "If QUEUE is an archive, pass --destination. The replay moves the\n"
-      "messages out of the archive.\n\n"
-      "  queuectl messages retry orders-dead --reason 'worker: timeout'\n"
-      "  queuectl messages retry orders-dead --match A-1042 --since 2h\n"
-      "  queuectl messages retry archive --since 2h --destination inbox\n",
+      "  queuectl messages redrive orders-dead --reason 'worker: timeout'\n"
+      "  queuectl messages redrive orders-dead --match A-1042 --since 2h\n",
+      queuectl_messages_retry_flags, queuectl_messages_retry },
+
+    { "messages", "replay", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
+      "Move selected messages from an archive to a queue",
+      "QUEUE is the archive. Select messages by id or with filters.\n\n"
+      "  queuectl messages replay archive --since 2h --destination inbox\n",
+      queuectl_messages_replay_flags, queuectl_messages_replay },
+
+    { "messages", "retry", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
+      "Another name for messages redrive", NULL,
       queuectl_messages_retry_flags, queuectl_messages_retry },
 
     { "messages", "run-now", "QUEUE [ID...]", 1, -1, QUEUECTL_API,
@@ -191,7 +212,9 @@ queuectl_messages_get(queuectl_t *q)
     rc = queuectl_receive_form(q);
 
     if (rc == QUEUECTL_OK && queuectl_given(q, "job-key")) {
-        return queuectl_by_key_get(q);
+        return queuectl_given(q, "wait")
+               ? queuectl_usage(q, "--wait needs a message id, not --job-key")
+               : queuectl_by_key_get(q);
     }
 
     if (rc == QUEUECTL_OK && q->narguments == 1) {
@@ -199,7 +222,13 @@ queuectl_messages_get(queuectl_t *q)
     }
 
     rc = rc ? rc : queuectl_messages_check_ids(q);
-    rc = rc ? rc : queuectl_messages_call(q, "GET", q->arguments[1], &a);
+
+    if (rc == QUEUECTL_OK) {
+        rc = queuectl_given(q, "wait")
+             ? queuectl_message_await(q, q->arguments[1], &a)
+             : queuectl_messages_call(q, "GET", q->arguments[1], &a);
+    }
+
     rc = rc ? rc : queuectl_message_show(q, a.json);
 
     if (queuectl_json_member_is(a.json, "error", "message_not_found")) {
@@ -274,6 +303,15 @@ queuectl_messages_retry(queuectl_t *q)
     rc = queuectl_messages_check_ids(q);
 
     return rc ? rc : queuectl_by_id(q, "/redrive", "moved");
+}
+
+
+static queuectl_exit_e
+queuectl_messages_replay(queuectl_t *q)
+{
+    return queuectl_given(q, "destination")
+           ? queuectl_messages_retry(q)
+           : queuectl_usage(q, "--destination QUEUE is required");
 }
 
 

@@ -11,8 +11,7 @@
 static queuectl_exit_e queuectl_queues_create(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_get(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_request(queuectl_t *q,
-    const char *method, const char *name, const char *rest,
-    queuectl_buf_t *body);
+    const char *method, const char *rest);
 static queuectl_exit_e queuectl_queues_pause(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_resume(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_update(queuectl_t *q);
@@ -33,7 +32,7 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
 #define QUEUECTL_QUEUES_FLAGS                                                 \
     QUEUECTL_QUEUE_SETTINGS(queuectl_setting_flag)                            \
     { "dead-letter-queue", 0, QUEUECTL_TEXT, "QUEUE",                         \
-      "Destination for messages that keep failing" },                         \
+      "Queue for messages that keep failing; created if missing" },           \
     { "max-receive-count", 0, QUEUECTL_NUMBER, "N",                           \
       "Receives before dead-lettering, 1-1000" },                             \
     { "on-expiry", 0, QUEUECTL_TEXT, "ACTION",                                \
@@ -43,7 +42,9 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
     { "rate", 0, QUEUECTL_TEXT, "N/TIME",                                     \
       "Limit received messages, such as 100/m, or off (default: off)" },      \
     { "burst", 0, QUEUECTL_NUMBER, "N",                                       \
-      "With --rate: largest burst, 1-10000 (default: 1)" }
+      "With --rate: largest burst, 1-10000 (default: 1)" },                   \
+    { "schedules-file", 0, QUEUECTL_TEXT, "FILE",                             \
+      "JSON array that replaces all schedules (- for stdin)" }
 
 static const queuectl_flag_t  queuectl_queues_create_flags[] = {
     { "fifo", 0, QUEUECTL_SWITCH, NULL,
@@ -56,6 +57,7 @@ static const queuectl_flag_t  queuectl_queues_update_flags[] = {
     QUEUECTL_QUEUES_FLAGS,
     { "no-dead-letter-queue", 0, QUEUECTL_SWITCH, NULL,
       "Disable dead-lettering" },
+    QUEUECTL_FLAG_YES,
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -63,7 +65,7 @@ static const queuectl_flag_t  queuectl_queues_list_flags[] = {
     { "prefix", 0, QUEUECTL_TEXT, "PREFIX", "Filter by name prefix" },
     QUEUECTL_FLAG_NAMES,
     { "counts", 0, QUEUECTL_SWITCH, NULL,
-      "Include message counts" },
+      "Show both the settings and the message counts" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -93,6 +95,7 @@ const queuectl_command_t  queuectl_queues_commands[] = {
     { "queues", "list", "", 0, 0, QUEUECTL_API,
       "List queues, those with problems first",
       "STATUS names each problem, and queues get shows its cause and fix.\n"
+      "A terminal gets the message counts, and a pipe gets the settings.\n"
       "--json and --names keep the order by name.\n"
       "With --counts, RETRYING is the part of IN FLIGHT that waits for a\n"
       "retry, or - if the server does not report it.\n"
@@ -104,10 +107,8 @@ const queuectl_command_t  queuectl_queues_commands[] = {
       "QUEUE is a queue name or id. Each problem comes with the commands that\n"
       "help. The backlog is the visible and in-flight messages. Its forecast\n"
       "comes from the history, which has a point per minute.\n\n"
-      "Jobs are failing if any waits for a retry, or if a tenth of the recent\n"
-      "attempts failed. A backlog is growing if it gained 5 messages in 5\n"
-      "minutes and its oldest message is a minute old. It is old after 15\n"
-      "minutes.\n",
+      "The server finds the problems. \"Not checked\" means that it is older\n"
+      "than 0.6.0.\n",
       NULL, queuectl_queues_get },
 
     { "queues", "history", "QUEUE", 1, 1, QUEUECTL_API,
@@ -121,6 +122,11 @@ const queuectl_command_t  queuectl_queues_commands[] = {
     { "queues", "update", "QUEUE", 1, 1, QUEUECTL_API,
       "Change a queue's settings",
       "Unspecified settings keep their current values.\n\n"
+      QUEUECTL_RETENTION_HELP
+      "An entry of --schedules-file has name, and cron or everySeconds. It\n"
+      "can have timeZone, body, attributes, groupId, overlap and\n"
+      "catchUpSeconds. [] removes all schedules but those in nginx.conf.\n\n"
+      "  queuectl queues update reports --schedules-file schedules.json\n"
       "  queuectl queues update orders --retention 7d --receive-wait 20s\n",
       queuectl_queues_update_flags, queuectl_queues_update },
 
@@ -146,37 +152,13 @@ const queuectl_command_t  queuectl_queues_commands[] = {
     { "queues", "redrive", "QUEUE", 1, 1, QUEUECTL_API,
       "Move dead letters back to their source queues",
       "QUEUE is the dead-letter queue. Moves the messages that are visible\n"
-      "when the command starts. To move only some, use messages retry.\n\n"
+      "when the command starts. To move only some, use messages redrive.\n\n"
       "  queuectl queues redrive jobs-dead\n"
       "  queuectl queues redrive jobs-dead --destination jobs-again\n",
       queuectl_queues_redrive_flags, queuectl_redrive },
 
     { NULL, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, NULL }
 };
-
-
-queuectl_exit_e
-queuectl_queues_call(queuectl_t *q, const char *method, const char *name,
-    const char *rest, queuectl_buf_t *body, queuectl_answer_t *a)
-{
-    queuectl_request_t  r = {
-        .method = method, .kind = "queues", .name = name, .path = rest,
-        .body = body, .once = (name == NULL)
-    };
-
-    return queuectl_http_call(q, &r, a);
-}
-
-
-int
-queuectl_queue_try_get(queuectl_t *q, const char *name, queuectl_answer_t *a)
-{
-    queuectl_request_t  r = {
-        .method = "GET", .kind = "queues", .name = name, .no_retry = 1
-    };
-
-    return queuectl_http_send(q, &r, a) == QUEUECTL_OK;
-}
 
 
 static queuectl_exit_e
@@ -191,6 +173,7 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body, int is_update)
 
     rc = queuectl_fields(q, settings, NULL, NULL, body, NULL);
     rc = rc ? rc : queuectl_subscription_policies(q, body);
+    rc = rc ? rc : queuectl_schedules_read(q, body);
 
     return rc ? rc : queuectl_queues_policy(q, body, is_update);
 }
@@ -321,7 +304,7 @@ queuectl_queues_create(queuectl_t *q)
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
-        rc = queuectl_queues_request(q, "POST", NULL, "", &body);
+        rc = queuectl_queue_save(q, NULL, &body);
     }
 
     queuectl_buf_free(&body);
@@ -348,8 +331,11 @@ queuectl_queues_update(queuectl_t *q)
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
-        queuectl_warn_queue_update(q);
-        rc = queuectl_queues_request(q, "PATCH", q->arguments[0], "", &body);
+        rc = queuectl_warn_queue_update(q);
+    }
+
+    if (rc == QUEUECTL_OK) {
+        rc = queuectl_queue_save(q, q->arguments[0], &body);
     }
 
     queuectl_buf_free(&body);
@@ -361,32 +347,31 @@ queuectl_queues_update(queuectl_t *q)
 static queuectl_exit_e
 queuectl_queues_get(queuectl_t *q)
 {
-    return queuectl_queues_request(q, "GET", q->arguments[0], "", NULL);
+    return queuectl_queues_request(q, "GET", "");
 }
 
 
 static queuectl_exit_e
 queuectl_queues_pause(queuectl_t *q)
 {
-    return queuectl_queues_request(q, "POST", q->arguments[0], "/pause", NULL);
+    return queuectl_queues_request(q, "POST", "/pause");
 }
 
 
 static queuectl_exit_e
 queuectl_queues_resume(queuectl_t *q)
 {
-    return queuectl_queues_request(q, "POST", q->arguments[0], "/resume", NULL);
+    return queuectl_queues_request(q, "POST", "/resume");
 }
 
 
 static queuectl_exit_e
-queuectl_queues_request(queuectl_t *q, const char *method, const char *name,
-    const char *rest, queuectl_buf_t *body)
+queuectl_queues_request(queuectl_t *q, const char *method, const char *rest)
 {
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
 
-    rc = queuectl_queues_call(q, method, name, rest, body, &a);
+    rc = queuectl_queues_call(q, method, q->arguments[0], rest, NULL, &a);
 
     if (rc == QUEUECTL_OK) {
         queuectl_queue_show(q, a.json);

@@ -38,6 +38,9 @@
     row("deduplicationWindowSeconds", "Deduplication window",                 \
         "deduplication-window", 0, QUEUECTL_SECONDS, "TIME",                  \
         "Standard only: drop repeated ids, 0-1d (default: 0)")                \
+    row("finishedRetentionSeconds", NULL,                                     \
+        "finished-retention", 0, QUEUECTL_SECONDS, "TIME",                    \
+        "Standard only: keep finished jobs, 0-30d (default: 0)")              \
     row("contentBasedDeduplication", NULL,                                    \
         "content-based-deduplication", 0, QUEUECTL_TEXT, "on|off",            \
         "Drop identical bodies; needs FIFO or a window")                      \
@@ -46,7 +49,10 @@
         "Standard only: message groups take turns (default: off)")            \
     row("maxInFlightPerGroup", NULL,                                          \
         "max-in-flight-per-group", 0, QUEUECTL_NUMBER, "N",                   \
-        "Implies --fair-groups on, 0-10000 (default: 0, no limit)")
+        "Implies --fair-groups on, 0-10000 (default: 0, no limit)")           \
+    row("priorities", NULL,                                                   \
+        "priorities", 0, QUEUECTL_TEXT, "on|off",                             \
+        "Standard only: allow send --priority (default: off)")
 
 
 #define QUEUECTL_FLAG_FULL                                                    \
@@ -54,7 +60,7 @@
       "Show the headers and bodies of stored requests" }
 
 
-/* a call of one queue, or with a name of NULL of all; body of NULL: none */
+/* a request about one queue; the body can be NULL */
 
 queuectl_exit_e queuectl_queues_call(queuectl_t *q, const char *method,
     const char *name, const char *rest, queuectl_buf_t *body,
@@ -65,9 +71,18 @@ queuectl_exit_e queuectl_queues_call(queuectl_t *q, const char *method,
 int queuectl_queue_try_get(queuectl_t *q, const char *name,
     queuectl_answer_t *a);
 
+/* the same, parsed: NULL after a failure; the caller deletes it */
+
+cJSON *queuectl_queue_read(queuectl_t *q, const char *name);
+
 /* as JSON or as text; a queue with counts also gets its health and messages */
 
 void queuectl_queue_show(queuectl_t *q, queuectl_span_t queue);
+
+/* updates the queue, or creates one if the name is NULL, and shows it */
+
+queuectl_exit_e queuectl_queue_save(queuectl_t *q, const char *name,
+    queuectl_buf_t *body);
 
 queuectl_exit_e queuectl_queues_list(queuectl_t *q);
 queuectl_exit_e queuectl_queues_history(queuectl_t *q);
@@ -89,11 +104,14 @@ long long queuectl_queue_number(queuectl_t *q, int counts, const char *name);
 const char *queuectl_queue_name(queuectl_t *q, const char *id);
 void queuectl_queue_name_learn(queuectl_t *q, const cJSON *queue);
 
+/* whether it is a UUID, or a short id with this prefix */
+int queuectl_is_id(const char *text, const char *prefix);
+
 /* queuectl_dead_letters.c: for the queue with this name or id */
 void queuectl_dead_letters_note(queuectl_t *q, const char *name);
 
 /* NULL if there is none, or the key may not read it; the caller deletes it */
-cJSON *queuectl_dead_letter_queue(queuectl_t *q, queuectl_span_t queue);
+cJSON *queuectl_dead_letter_queue(queuectl_t *q, const cJSON *queue);
 
 /* adds the count and expiry in a dead-letter queue; 0 if it is empty or NULL */
 int queuectl_dead_letters_summary(const cJSON *dead, queuectl_buf_t *text);
@@ -108,24 +126,27 @@ int queuectl_redrive_explain(queuectl_t *q, long long unmoved);
 void queuectl_destination_warn(queuectl_t *q);
 
 /* queuectl_warnings.c: about the first argument's queue, or a subscription */
-void queuectl_warn_queue_update(queuectl_t *q);
 void queuectl_warn_queue_delete(queuectl_t *q);
 void queuectl_warn_subscription_create(queuectl_t *q);
 void queuectl_warn_subscription_change(queuectl_t *q, const char *id);
 
+/* fails if the user declines a shorter retention */
+queuectl_exit_e queuectl_warn_queue_update(queuectl_t *q);
+
 /* a row with the flags whose changes a reload undoes */
 void queuectl_table_declared(queuectl_table_t *t, const cJSON *queue);
-
-/* queuectl_stopped.c */
-int queuectl_queue_at_in_flight_limit(queuectl_span_t queue);
 
 /* reports if the first argument's queue is paused, or at a limit */
 void queuectl_stopped_note(queuectl_t *q, int check_limit);
 
+/* queuectl_schedules.c: adds --schedules-file to a request, if it is given */
+queuectl_exit_e queuectl_schedules_read(queuectl_t *q, queuectl_buf_t *body);
+void queuectl_table_schedule(queuectl_table_t *t, const cJSON *schedule);
+
 /* queuectl_line.c: a line of JSON, as "receive --json" prints it */
 
-queuectl_exit_e queuectl_send_line(queuectl_span_t line, long long number,
-    const char *if_exists, queuectl_buf_t *object);
+queuectl_exit_e queuectl_send_line(queuectl_t *q, queuectl_span_t line,
+    long long number, queuectl_buf_t *object);
 queuectl_exit_e queuectl_import_line(queuectl_span_t line,
     queuectl_buf_t *object);
 

@@ -3,6 +3,7 @@
 
 #include "../text/queuectl_out.h"
 #include "../text/queuectl_json.h"
+#include "queuectl_status.h"
 #include "queuectl_triage.h"
 
 #include <string.h>
@@ -26,6 +27,13 @@ queuectl_receive_form(queuectl_t *q)
                                  "--ids");
     }
 
+    if (queuectl_given(q, "raw") && queuectl_given(q, "state")
+        && strcmp(queuectl_text(q, "state"), "finished") == 0)
+    {
+        return queuectl_usage(q, "finished jobs have no body for --raw; for a "
+                                 "reply, use queuectl messages get");
+    }
+
     if (queuectl_number(q, "max", 1) == 0) {
         return queuectl_usage(q, "--max must be at least 1");
     }
@@ -38,6 +46,7 @@ static int
 queuectl_has_own_label(const char *attribute)
 {
     return strncmp(attribute, "ezgh.deadLetter", strlen("ezgh.deadLetter")) == 0
+           || strcmp(attribute, QUEUECTL_PRIORITY) == 0
            || queuectl_is_request_attribute(attribute);
 }
 
@@ -67,6 +76,7 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 
     static const queuectl_message_label_t  labels[] = {
         { "sentAt", "Sent" },
+        { "finishedAt", "Finished" },
         { "deliverAt", "Due" },
         { "nextAttemptAt", "Next retry" },
         { "lastFailure", "Last error" },
@@ -76,12 +86,21 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
         { NULL, NULL }
     };
 
+    static const queuectl_message_label_t  priority[] = {
+        { QUEUECTL_PRIORITY, "Priority" },
+        { NULL, NULL }
+    };
+
     if (q->json) {
         queuectl_out_json(message);
         return QUEUECTL_OK;
     }
 
     if (queuectl_given(q, "raw")) {
+        if (queuectl_message_is_finished(message)) {
+            return queuectl_reply_print_raw(message);
+        }
+
         if (!queuectl_json_is_string(body)) {
             queuectl_error("the response has a message without a body");
             return QUEUECTL_FAILED;
@@ -99,6 +118,8 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 
     queuectl_message_state(q, message);
     queuectl_message_fields(q, message, labels);
+    queuectl_message_fields(q, queuectl_json_get(message, "attributes"),
+                            priority);
     queuectl_message_history(q, message);
     queuectl_message_attributes(q, message, queuectl_has_own_label);
     queuectl_request_print(q, message);
@@ -109,6 +130,9 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
         queuectl_message_field(q, "Body lost",
                                queuectl_span("the stored body and attributes "
                                              "are missing or damaged"));
+
+    } else if (queuectl_message_is_finished(message)) {
+        queuectl_reply_print(q, message);
 
     } else {
         queuectl_json_text(body, &text);
@@ -129,6 +153,7 @@ queuectl_message_list(queuectl_t *q, queuectl_span_t message)
 
     q->in_rows = !q->json && !queuectl_given(q, "raw")
                  && !queuectl_given(q, "full")
+                 && !queuectl_message_is_finished(message)
                  && queuectl_message_is_request(message);
 
     if (q->in_rows) {
@@ -156,24 +181,51 @@ queuectl_message_list_end(queuectl_t *q)
 
 
 void
-queuectl_peek_nothing(queuectl_t *q)
+queuectl_peek_nothing(queuectl_t *q, const char *state)
 {
-    long long  in_flight = 0;
+    cJSON           *queue;
+    size_t           i;
+    long long        count;
+    const char      *first = NULL;
+    queuectl_buf_t   others = { 0 };
 
-    if (!q->quiet && !q->json && !queuectl_given(q, "state")) {
-        in_flight = queuectl_queue_number(q, 1, "inFlight");
+    static const char *const  states[] = {
+        "visible", "running", "retrying", "delayed", NULL
+    };
+
+    queue = q->quiet ? NULL : queuectl_queue_read(q, q->arguments[0]);
+
+    for (i = 0; states[i]; i++) {
+        count = queuectl_queue_count(queue, states[i]);
+
+        if (count > 0 && strcmp(states[i], state) != 0) {
+            queuectl_buf_print(&others, "%s%lld %s", first ? ", " : "", count,
+                               states[i]);
+            first = first ? first : states[i];
+        }
     }
 
-    if (in_flight > 0) {
-        queuectl_note(q, "no visible messages, but %lld running or retrying; "
-                         "see: queuectl peek %s --state inFlight", in_flight,
-                      q->arguments[0]);
+    if (first) {
+        queuectl_note(q, "no %s messages, but %s; see: queuectl peek %s "
+                         "--state %s", state, others.data, q->arguments[0],
+                      first);
+
+    } else if (queuectl_shown_number(queue, "finishedRetentionSeconds") > 0
+               && strcmp(state, "finished") != 0)
+    {
+        queuectl_note(q, "no messages; for finished jobs: queuectl peek %s "
+                         "--state finished", q->arguments[0]);
+
+    } else if (queue) {
+        queuectl_note(q, "no messages");
 
     } else {
-        queuectl_note(q, "no messages");
+        queuectl_note(q, "no %s messages", state);
     }
 
     queuectl_dead_letters_note(q, q->arguments[0]);
+    queuectl_buf_free(&others);
+    cJSON_Delete(queue);
 }
 
 
@@ -194,6 +246,7 @@ queuectl_message_warn_lost(queuectl_t *q, queuectl_span_t message)
 static void
 queuectl_message_state(queuectl_t *q, queuectl_span_t message)
 {
+    long long       progress;
     queuectl_buf_t  state = { 0 };
 
     static const queuectl_message_label_t  id[] = {
@@ -211,6 +264,12 @@ queuectl_message_state(queuectl_t *q, queuectl_span_t message)
         }
 
         queuectl_message_field(q, "State", queuectl_buf_span(&state));
+    }
+
+    if (queuectl_json_member_number(message, "progress", &progress)) {
+        queuectl_buf_clear(&state);
+        queuectl_buf_print(&state, "%lld%%", progress);
+        queuectl_message_field(q, "Progress", queuectl_buf_span(&state));
     }
 
     queuectl_buf_free(&state);

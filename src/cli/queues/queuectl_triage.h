@@ -12,6 +12,8 @@
 #define QUEUECTL_TIME_SIZE       sizeof("2026-08-01T12:00:00Z")
 #define QUEUECTL_REASON_ID_SIZE  sizeof("0123456789ab")
 
+#define QUEUECTL_PRIORITY        "ezgh.priority"
+
 
 typedef struct {
     const char        *text;            /* NULL matches any message */
@@ -44,6 +46,33 @@ typedef struct {
     /* if not NULL, writes what to keep of a message */
     void             (*detail)(queuectl_span_t message, queuectl_buf_t *out);
 } queuectl_matches_t;
+
+
+typedef enum {
+    QUEUECTL_SCAN_ANY = 0,
+    QUEUECTL_SCAN_RUNNING,
+    QUEUECTL_SCAN_WAITING
+} queuectl_scan_part_e;
+
+
+/* a value of --state */
+
+typedef struct {
+    const char           *name;
+    const char           *listed_as;    /* the server's state */
+    queuectl_scan_part_e  part;
+} queuectl_scan_state_t;
+
+
+/* queuectl_states.c */
+
+/* A full scan takes the first three, which preserves a FIFO group's order. */
+#define QUEUECTL_SCAN_STATES  3
+
+extern const queuectl_scan_state_t  queuectl_scan_states[];
+
+/* returns NULL after an error message */
+const queuectl_scan_state_t *queuectl_scan_find_state(const char *name);
 
 
 /* queuectl_match.c */
@@ -80,7 +109,7 @@ queuectl_exit_e queuectl_message_list(queuectl_t *q, queuectl_span_t message);
 void queuectl_message_list_end(queuectl_t *q);
 
 /* says where the messages are if a peek found none */
-void queuectl_peek_nothing(queuectl_t *q);
+void queuectl_peek_nothing(queuectl_t *q, const char *state);
 
 /* Unlike a get, a page omits the state.  Adds it to a copy if it is needed. */
 queuectl_span_t queuectl_message_in_state(queuectl_span_t message,
@@ -163,6 +192,18 @@ queuectl_exit_e queuectl_by_key_delete(queuectl_t *q);
 /* queuectl_messages.c: prints the message of a get; --raw needs its body */
 
 queuectl_exit_e queuectl_message_show(queuectl_t *q, queuectl_span_t message);
+
+
+/* queuectl_finished.c: a finished job's record has no body */
+
+int queuectl_message_is_finished(queuectl_span_t message);
+
+/* gets the record; after --wait, prints the unfinished message and fails */
+queuectl_exit_e queuectl_message_await(queuectl_t *q, const char *id,
+    queuectl_answer_t *a);
+
+void queuectl_reply_print(queuectl_t *q, queuectl_span_t record);
+queuectl_exit_e queuectl_reply_print_raw(queuectl_span_t record);
 
 
 /* queuectl_run_now.c */
