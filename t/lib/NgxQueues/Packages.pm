@@ -36,7 +36,7 @@ my $projects = 0;
 
 our @LANGUAGES = split ' ', $ENV{LANGUAGES} // 'node python';
 our $PYTHON = $ENV{PACKAGE_PYTHON} // '/usr/bin/python3';
-our %PYTHON_ENV = (PYTHONPATH => "$top/src/clients/python",
+our %PYTHON_ENV = (PYTHONPATH => "$top/src/clients/python", PYTHONDONTWRITEBYTECODE => '',
                    PYTHONPYCACHEPREFIX => "$top/build/pycache");
 
 my %COMMAND = (node => ['node', "$top/t/packages/driver.mjs"],
