@@ -1,0 +1,65 @@
+#!/usr/bin/perl
+
+# Follows docs/jobs/node.md, and checks the types of the package that it installs.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Docs 'blocks';
+use NgxQueues::Npm 'npm_install';
+use NgxQueues::Packages 'script_ok';
+use NgxQueues::Process qw/spurt temp_dir/;
+use NgxQueues::Server;
+
+my $top = $NgxQueues::Process::top;
+my $server = NgxQueues::Server->new;
+my $home = temp_dir();
+my @blocks = blocks('docs/jobs/node.md');
+
+# A program's first line names its file.
+
+sub as_shell {
+    my ($block) = @_;
+
+    my ($file) = $block->{text} =~ m{\A// (\S+)\n};
+
+    return "cat > $file <<'END'\n$block->{text}END\n" if $file;
+    return $block->{text} =~ s{http://127\.0\.0\.1:8080}{$server->url}ger;
+}
+
+mkdir "$home/run";
+spurt("$home/run/key", $server->key);
+symlink "$top/src", "$home/src";
+
+my $output = script_ok('the commands work', $home,
+    join '', map { as_shell($_) } grep { $_->{kind} ne 'text' } @blocks);
+
+like($output, qr/^\Q$_->{text}\E/m, "line $_->{line} shows their output")
+    for grep { $_->{kind} eq 'text' } @blocks;
+
+spurt("$home/shop/failure.mjs", <<'END');
+import { Queue, Worker } from "ngx-queues"
+import { notify } from "./notify.mjs"
+
+const [url, key] = process.argv.slice(2)
+const queue = new Queue("notices", {}, { url, key, project: "acme/shop" })
+const { messageId } = await queue.send("notify", { url: `${url}/missing` })
+await new Worker(queue, { notify }).drain().catch(() => {})
+console.log((await queue.get(messageId)).lastFailure)
+END
+
+like(script_ok('the handler with retry settings runs', $home,
+               join ' ', 'node shop/failure.mjs', $server->url, $server->key),
+     qr/notify: Error: status 404/, 'and reports its failure');
+
+script_ok('TypeScript accepts correct calls, and rejects the others', $home,
+    "cd shop; cp $top/t/packages/node_types.cts .\n"
+    . npm_install('t/tools/lint.d') . '/node_modules/.bin/tsc --strict --noEmit '
+    . '--skipDefaultLibCheck --module nodenext --lib es2022,webworker '
+    . 'typed.mts node_types.cts');
+
+$server->finish;
+
+done_testing;
