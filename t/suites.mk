@@ -13,7 +13,7 @@ ALL_TESTS := $(filter-out t/deb/%,$(call tests,*/* */*/*))
 
 TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
     docs/cli_docs docs/shapes docs/run docs/examples docs/backup* docs/harness \
-    docs/openapi pubsub/grpc_* compat/grpc \
+    docs/node docs/python packages/* docs/openapi pubsub/grpc_* compat/grpc \
     admin/prometheus admin/agreement pubsub/*client pubsub/push_oidc push/clients \
     push/location_modules \
     push/location_php queen/client sqs/*client queues/consumer_loop \
@@ -22,7 +22,7 @@ TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
 # These take long: soaks, model runs, C programs to compile, exhaustive fault
 # injection, large backlogs, and waits for leases and backoffs to expire.
 
-SLOW_TESTS := $(call tests,soak/* redis/registry queues/maintenance \
+SLOW_TESTS := $(call tests,soak/* packages/* redis/registry queues/maintenance \
     push/lost pubsub/push_switch queen/histories queues/history fuzz/fuzz \
     engine/*/model engine/*/history engine/log/moves engine/log/runs \
     engine/*/planted* engine/queue/wrong_types compat/* compat/*/* unit/* \
@@ -98,7 +98,7 @@ TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
 # These gain nothing from an nginx with sanitizers: they run no nginx, have
 # sanitizers of their own, test other programs, or need dynamic modules.
 
-UNSANITIZED_TESTS := $(call tests,engine/*/* source/* docs/* \
+UNSANITIZED_TESTS := $(call tests,engine/*/* source/* docs/* packages/* \
     compat/* compat/*/* unit/* fuzz/fuzz cli/help dashboard/dashboard \
     push/clients push/location_modules */*client)
 
@@ -115,7 +115,8 @@ VALKEY_SAMPLE := $(call tests,redis/acl redis/replicas redis/libraries \
 MODEL_TESTS := $(call tests,engine/queue/model engine/gates/model queen/histories)
 
 # "make release-test" runs these instead of CI: the topology, backlog, mounts,
-# replies, reloads and gates soaks, and upgrades from the releases before the last.
+# replies, reloads, gates and packages soaks, and upgrades from the releases
+# before the last.
 
 TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
     redis/fencing_quorum)
@@ -123,6 +124,8 @@ TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
 BACKLOG_SOAK := $(call tests,soak/backlog)
 MOUNTS_SOAK  := $(call tests,soak/mounts)
 REPLIES_SOAK := $(call tests,soak/replies soak/reloads soak/gates)
+
+PACKAGES_SOAK := $(call tests,packages/faults)
 
 OLD_UPGRADE_TESTS := $(filter-out t/compat/0.5.0/%, \
                          $(call tests,compat/* compat/*/*))
@@ -136,7 +139,7 @@ SENDER_TESTS := $(call tests,enqueue/senders_client)
 
 CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS) \
                          $(BACKLOG_SOAK) $(MOUNTS_SOAK) $(REPLIES_SOAK) \
-                         $(SENDER_TESTS), $(ALL_TESTS))
+                         $(PACKAGES_SOAK) $(SENDER_TESTS), $(ALL_TESTS))
 
 CI_SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(CI_TESTS))
 CI_REMAINING := $(filter-out $(QUICK_TESTS) $(CI_SANITIZED),$(CI_TESTS))

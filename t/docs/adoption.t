@@ -81,8 +81,8 @@ sub check_jobs {
 
     is($queue->counts, '61 0 1', 'the waiting, overdue and scheduled jobs are moved');
     cmp_ok(abs($due->epoch - time - 86_400), '<', 3600, 'with their due time');
-    is_deeply(decode_json($scheduled->{body}), { name => 'Remind', data => $data },
-              'name and data');
+    is_deeply([$scheduled->{attributes}{'job.name'}, decode_json($scheduled->{body})],
+              ['Remind', $data], 'name and data');
     is(scalar(() = $output =~ /was not moved/g), 1, 'a job after the retention is reported');
     $queue->post('/purge');
 

@@ -151,10 +151,9 @@ sub jobs {
     my ($self) = @_;
 
     my @worker = blocks('docs/jobs/worker.md');
-    my ($short, $complete) = grep { $_->{text} =~ /worker\.py/ } @worker;
+    my ($short) = grep { $_->{text} =~ /worker\.py/ } @worker;
 
     $short->{text} .= await_worker('thumbnails', 1);
-    $complete->{text} .= await_worker('shipments', 2);
 
     spurt($self->dir . '/run/worker.py', block('docs/jobs/worker.md', qr/^import /));
     $self->configure(block('docs/jobs/scheduling.md', qr/queues_schedule nightly/));
@@ -195,8 +194,6 @@ sub jobs {
        'receipt_handle_stale', 'only the stalled worker loses its job');
     is(scalar(grep { $_->{messages} && !@{ $_->{messages} } } @responses), 4,
        'the pause, both limits and the FIFO group each leave a receive empty');
-    like(slurp($self->dir . '/run/done.sqlite'), qr/\{"orderId": $_\}/,
-         "the worker finishes order $_") for 2, 3;
 
     return;
 }
