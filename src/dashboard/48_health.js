@@ -93,7 +93,7 @@ const rowStatus = ({ problems }) => [...problemBadges(problems), ...problemMessa
 function allClear({ problems, deliveriesChecked }) {
   if (!problems) return NOT_CHECKED
   return deliveriesChecked === false ? { title: "Deliveries not checked", message: "Checking push deliveries needs the permission queues.subscriptions.list." }
-    : { title: "Healthy", severity: "none", message: "Nothing is failing, paused or overdue." }
+    : { title: "Healthy", severity: "none", message: "No problems found." }
 }
 
 // The top of a page. Its rows stay the same elements, so a refresh keeps the focus and selected text.

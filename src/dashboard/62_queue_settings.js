@@ -11,10 +11,10 @@ const SETTINGS = [
   ["maxMessageBytes", "Max message size", "bytes", "262144", "1,024 to 1,048,576."],
   ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000."],
   ["deduplicationWindowSeconds", "Deduplication window", "seconds", "0", "How long a repeated deduplication ID is dropped; 0 turns it off: 0 to 86,400."],
+  ["finishedRetentionSeconds", "Keep finished jobs", "seconds", "0", "How long a finished job's state and result are kept; 0 deletes them and keeps none: 0 to 2,592,000."],
   ["contentBasedDeduplication", "Content-based deduplication", "switch", false, "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes)."],
   ["fairGroups", "Fair groups", "switch", false, "Message groups take turns, so one group's backlog does not delay the others."],
   ["maxInFlightPerGroup", "Max in flight per group", "messages", "0", "Waiting retries do not count; 0 means no limit: 0 to 10,000.", { wide: true }],
-  ["finishedRetentionSeconds", "Keep finished jobs", "seconds", "0", "How long a finished job's state and result are kept; 0 deletes them and keeps none: 0 to 2,592,000.", { wide: true }],
   ["priorities", "Priorities", "switch", false, "A message can have a priority from 0 to 9. The highest is received first."],
 ]
 

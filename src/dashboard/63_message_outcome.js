@@ -38,7 +38,8 @@ function followJob(queueId, id, result) {
 /** @param {Message} record */
 function replyParts({ reply }) {
   if (!reply) return [h("p", { class: "muted small" }, "No result was stored.")]
-  return [h("h3", {}, `Result: status ${reply.status}${reply.bodyEncoding ? ", binary data shown as base64" : ""}`), attributeList(reply.headers), ...body(reply.body)]
+  const headers = Object.fromEntries(Object.entries(reply.headers ?? {}).map(([name, value]) => [name, namesCredential(name) ? "(hidden)" : value]))
+  return [h("h3", {}, `Result: status ${reply.status}${reply.bodyEncoding ? ", binary data shown as base64" : ""}`), attributeList(headers), ...body(reply.body)]
 }
 
 /**

@@ -54,7 +54,7 @@ function sendMessage(page) {
 
 /** @param {Queue} queue */
 function findByKey(queue) {
-  const key = field("key", "Job key", { hint: "A message has its key until it is first received." })
+  const key = field("key", "Job key", { hint: "Finds a message that has not been received. For others, use Search." })
   askIn({
     title: "Find a message by its job key", action: "Find", inside: [key.node],
     async submit() {

@@ -7,7 +7,7 @@ function purge(page) {
   confirmByName({
     title: `Purge ${queue.name}?`, name: queue.name, action: "Purge queue",
     warning: `This deletes all visible, in-flight and delayed messages (${count(visible + inFlight + delayed)} at the last refresh). `
-             + "This cannot be undone.",
+             + `${queue.finishedRetentionSeconds ? "It also deletes the finished jobs. " : ""}This cannot be undone.`,
     async submit() {
       await post(`${queueAt(queue.queue)}/purge`)
       say(`Queue ${queue.name} purged.`)

@@ -1,7 +1,8 @@
 // Priorities, unique jobs, progress, finished jobs, and the project's schedules.
 
 import { dialog, inDialog, previews, submitRejected, within } from "./browser.mjs"
-import { checkViews, press, search } from "./triage.mjs"
+import { inEveryView } from "./problems.mjs"
+import { press, search } from "./triage.mjs"
 
 const receive = async (t) => (await t.api("POST", "/queues/jobs/messages/receive", { visibilityTimeoutSeconds: 3600 })).messages[0]
 
@@ -73,20 +74,21 @@ export async function finished(t) {
   await report(40)
   await t.until(page, rows.getByText("40%"))
   t.is(await position(), 0.4, "which follows the job")
-  await checkViews(t, page, "running")
-  await t.ask("POST", "/v1/receipts/reply", { receiptHandle, status: 200, headers: { "Content-Type": "text/html" }, body: "<b>42 rows" })
+  await inEveryView(t, page, "running", () => {})
+  await t.ask("POST", "/v1/receipts/reply", { entries: [{ receiptHandle, status: 200, headers: { "Content-Type": "text/html", "Set-Cookie": "s3cret" }, body: "<b>42 rows" }] })
   await t.until(page, rows.getByText("Acknowledged"))
 
   await search(page, "report")
   await page.getByRole("link", { name: "Look for it in the finished jobs" }).click()
   await page.getByText("Searched 3 finished jobs: 1 match.").waitFor()
   t.is(await rows.getByRole("group", { name: "Body" }).textContent(), "<b>42 rows", "a finished job shows its result, as text")
+  t.is(await rows.locator(".reply dd").allTextContents(), ["text/html", "(hidden)"], "with its headers, but no credentials")
   await search(page, "e")
   await page.getByText("Searched 3 finished jobs: 3 matches.").waitFor()
   t.is(await rows.locator(".result").allTextContents(), ["Acknowledged ", "Dead-lettered worker: <b>card declined", "Deleted "], "each outcome is listed, newest first")
   t.is(await within(page, "Messages").getByRole("button", { name: /^(Delete|Run|Redrive)/ }).count(), 0, "a record has no actions")
   await press(page, "Open all")
-  await checkViews(t, page, "list")
+  await inEveryView(t, page, "list", () => {})
   await page.getByRole("link", { name: "Open the dead letter" }).click()
   await previews(page).getByText('{"job": "charge"}').waitFor()
 
@@ -126,6 +128,6 @@ export async function projectSchedules(t) {
   await t.visit(page, "#/schedules")
   await names.nth(4).waitFor()
   t.is(await page.locator("tbody :is(.badge, .source)").allTextContents(), ["Ignored", "Unknown", "Overdue", "nginx.conf"], "schedules that do not run come first")
-  await checkViews(t, page, "list")
+  await inEveryView(t, page, "list", () => {})
   await t.api("DELETE", "/queues/reports")
 }
