@@ -225,6 +225,7 @@ class MessagesCard {
     const links = others.length > 0 && h("p", {}, "Other messages are under ", others.map(([label, name], i) =>
       [i > 0 && ", ", h("a", { href: messagesHref(queue.queue, { ...this.filter, state: name }) }, label)]), ".")
     if (!message && !this.filtered) {
+      if (counts[state] > 0) return [h("p", {}, "The queue has changed."), button("Show its messages", () => this.load(), "")]
       return [h("p", {}, state === "all" ? "No messages." : `No ${STATES[state].toLowerCase().replace(" ", "-")} messages.`),
         links || (state === "visible" && button("Send a test message", () => sendMessage(this.page), ""))]
     }

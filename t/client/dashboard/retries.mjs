@@ -183,7 +183,12 @@ export async function allStates(t) {
   await messages.getByRole("link", { name: "Delayed" }).click()
   await previews(page).getByText("order-delayed").waitFor()
 
+  await choose(page, "Visible")
+  await messages.getByText("No visible messages.").waitFor()
   await send(t, ["order-retrying"])
+  await t.until(page, messages.getByText("The queue has changed."))
+  await press(messages, "Show its messages")
+  await previews(page).getByText("order-retrying").waitFor()
   await work(t, () => "card declined", 2 * HOUR)
   await send(t, ["order-running"])
   await work(t)
