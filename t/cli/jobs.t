@@ -164,6 +164,13 @@ subtest 'finished jobs' => sub {
     like(outcome($_), qr/^2 /, $_)
         for 'peek kept -s finished --raw', 'messages export kept -s finished', 'messages get kept --job-key a -w 1';
 
+    my (undef, $screen) = $cli->terminal({ stdin => "n\n" }, qw/queues update kept --finished-retention 0/);
+
+    like($screen, qr/Remove those records.*cancelled/s, 'a shorter retention asks on a terminal');
+    is(out('peek kept -s finished'), $list, 'and "n" keeps the records');
+    unlike(outcome('queues update kept --finished-retention 2d'), qr/warning/, 'a longer one does not warn');
+    like(outcome('queues update kept --finished-retention 30'), qr/^0 .*over 30s ago/s, 'a script gets a warning');
+
     $endpoint->on('*', { body => '{"state":"visible"}' }, { body => '{"state":"deleted","finishedAt":"now"}' });
     is($mock->ok(qw/messages get kept --wait 1h --json/, $text)->{json}[0]{state}, 'deleted',
          'a wait that the server ends early is repeated');

@@ -84,6 +84,8 @@ int queuectl_http_blamed(queuectl_answer_t *a, queuectl_buf_t *field);
 
 queuectl_exit_e queuectl_retention_confirm(queuectl_t *q,
     const queuectl_answer_t *current);
+queuectl_exit_e queuectl_finished_retention_confirm(queuectl_t *q,
+    queuectl_span_t queue);
 
 
 /* queuectl_path.c: /v1/organizations/ORG/projects/PROJECT and what follows */

@@ -1,10 +1,19 @@
 
-/* Asks before a shorter retention removes stored messages. */
+/* Asks before a shorter retention removes messages or finished jobs. */
 
 #include "queuectl_http.h"
 #include "../text/queuectl_out.h"
 
 #include <unistd.h>
+
+
+/* Unlike a purge, an update must work in scripts that do not pass --yes. */
+
+static int
+queuectl_retention_may_ask(void)
+{
+    return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+}
 
 
 queuectl_exit_e
@@ -42,12 +51,39 @@ queuectl_retention_confirm(queuectl_t *q, const queuectl_answer_t *current)
     queuectl_error("warning: %s.", text.data);
     queuectl_buf_free(&text);
 
-    /* unlike a purge, this must work in scripts that do not pass --yes */
-
-    if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
+    if (!queuectl_retention_may_ask()) {
         return QUEUECTL_OK;
     }
 
     return queuectl_confirm(q, "Change the retention of %s in %s, and remove "
                                "those messages?", q->arguments[0], q->project);
+}
+
+
+/* The API has no age of the oldest record, so every reduction asks. */
+
+queuectl_exit_e
+queuectl_finished_retention_confirm(queuectl_t *q, queuectl_span_t queue)
+{
+    long long       before, after = queuectl_number(q, "finished-retention", 0);
+    queuectl_buf_t  age = { 0 };
+
+    if (!queuectl_json_member_number(queue, "finishedRetentionSeconds", &before)
+        || after >= before)
+    {
+        return QUEUECTL_OK;
+    }
+
+    queuectl_buf_seconds(&age, after);
+    queuectl_error("warning: --finished-retention %s immediately removes the "
+                   "records and results of jobs that finished over %s ago.",
+                   queuectl_text(q, "finished-retention"), age.data);
+    queuectl_buf_free(&age);
+
+    if (!queuectl_retention_may_ask()) {
+        return QUEUECTL_OK;
+    }
+
+    return queuectl_confirm(q, "Remove those records from %s in %s?",
+                            q->arguments[0], q->project);
 }

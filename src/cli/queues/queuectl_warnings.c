@@ -106,6 +106,10 @@ queuectl_warn_queue_update(queuectl_t *q)
         rc = queuectl_retention_confirm(q, &a);
     }
 
+    if (rc == QUEUECTL_OK && queuectl_given(q, "finished-retention")) {
+        rc = queuectl_finished_retention_confirm(q, a.json);
+    }
+
     cJSON_Delete(subscription);
     queuectl_http_free(&a);
 
