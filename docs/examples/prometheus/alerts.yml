@@ -20,12 +20,15 @@ groups:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}{{ $labels.gate }}: {{ $labels.code }}"
           description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
 
-      # A paused queue alerts only if messages wait in it.
+      # A paused queue alerts only if messages wait in it. Denied senders
+      # leave their queue empty, so they always alert.
       - alert: QueuesNeedsAttention
         expr: >
           max by (organization, project, queue, gate, code) (
             max_over_time(queues_problem{severity="warning", code!~"dead_letters|expired"}[3m]))
           unless on (organization, project, queue) queues_queue_messages{state="visible"} == 0
+          or max by (organization, project, queue, code) (
+            max_over_time(queues_problem{code="senders_denied"}[3m]))
         for: 10m
         labels:
           severity: warning

@@ -546,6 +546,8 @@ tests:
         values: 1x20
       - series: queues_problem{organization="o", project="p", queue="empty", code="paused", severity="warning"}
         values: 1x20
+      - series: queues_problem{organization="o", project="p", queue="empty", code="senders_denied", severity="warning"}
+        values: 1x20
       - series: queues_queue_messages{organization="o", project="p", queue="empty", state="visible"}
         values: 0x20
     alert_rule_test:
@@ -557,6 +559,10 @@ tests:
           - exp_labels: {organization: o, project: p, queue: q, code: old_backlog, severity: warning}
             exp_annotations:
               summary: "o/p q: old_backlog"
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+          - exp_labels: {organization: o, project: p, queue: empty, code: senders_denied, severity: warning}
+            exp_annotations:
+              summary: "o/p empty: senders_denied"
               description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
           - exp_labels: {organization: o, project: p, gate: app, code: paused, severity: warning}
             exp_annotations:
