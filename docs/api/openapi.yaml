@@ -785,7 +785,7 @@ components:
     pageSize: {name: pageSize, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
     pageToken: {name: pageToken, in: query, description: The previous nextPageToken, schema: {type: string}}
     prefix: {name: prefix, in: query, schema: {type: string, maxLength: 80}}
-    view: {name: view, in: query, description: 'schedules returns only the queues that have schedules (with queues.get), without their messages and options. full adds counts and totals (with queues.get), which can be estimates, and subscription (with queues.subscriptions.list)', schema: {type: string, enum: [full, schedules]}}
+    view: {name: view, in: query, description: 'schedules returns only the queues that have schedules (with queues.get), without their messages and options. full adds problems, counts and totals (with queues.get), which can be estimates, and subscription (with queues.subscriptions.list)', schema: {type: string, enum: [full, schedules]}}
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
     range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
@@ -979,7 +979,7 @@ components:
           type: [array, 'null']
           description: >-
             At most 100. Setting it also needs queues.messages.send. An update replaces the whole list; null removes it.
-            Returned by a get, view=schedules, and requests that set it, after the queues_schedule directives of this node
+            A get, view=schedules and requests that set the list return it. This node's queues_schedule directives come first.
           items: {$ref: '#/components/schemas/Schedule'}
 
     Schedule:
@@ -1013,7 +1013,7 @@ components:
     Queue:
       allOf: [{$ref: '#/components/schemas/QueueSettings'}]
       type: object
-      description: Get adds counts, totals and schedules. List with view=full adds counts, totals and subscription.
+      description: Get adds counts, totals, problems and schedules. List with view=full adds counts, totals, problems and subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
                  maxMessageBytes, maxBacklog, deduplicationWindowSeconds, finishedRetentionSeconds, contentBasedDeduplication,
                  fairGroups, maxInFlightPerGroup, priorities, rateLimit, redrivePolicy, deadLettersOnExpiry, retryPolicy, state, createdAt, updatedAt]
@@ -1272,7 +1272,7 @@ components:
           items:
             type: object
             required: [receiptHandle]
-            description: 'visibilityTimeoutSeconds is required, except beside reason or attempted, where its default is 0'
+            description: 'visibilityTimeoutSeconds is required, unless the entry has reason or attempted. Its default is then 0'
             properties:
               receiptHandle: {type: string}
               visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}

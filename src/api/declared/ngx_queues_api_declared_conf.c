@@ -5,7 +5,7 @@
 #include "../../base/message/ngx_queues_base_queue_name.h"
 
 
-/* seconds; the least retention of a queue that "dead_letter=" creates */
+/* seconds; the minimum retention of a queue that "dead_letter=" creates */
 #define NGX_QUEUES_API_DEAD_LETTER_RETENTION  1209600
 
 #define ngx_queues_api_queue_param(text, reader, member, ...)                 \

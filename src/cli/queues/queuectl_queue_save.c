@@ -7,7 +7,7 @@
 #include "queuectl_queues.h"
 
 
-/* the least retention, as for dead_letter= in nginx.conf */
+/* the minimum retention, as for dead_letter= in nginx.conf */
 #define QUEUECTL_DEAD_LETTER_SECONDS  (14 * 86400LL)
 
 

@@ -127,7 +127,7 @@ queuectl_receipts_dead_letter(queuectl_t *q)
 }
 
 
-/* Sends an entry per handle, with the flags' fields and any timeout but -1. */
+/* Sends an entry per handle, with the flags' fields; -1 omits the timeout. */
 
 static queuectl_exit_e
 queuectl_receipts_entries(queuectl_t *q, const char *path, long long seconds)
