@@ -130,6 +130,10 @@ async function editQueue({ queue, deadLetterName, subscription }, done) {
       if (values.retentionSeconds < queue.retentionSeconds) {
         await confirmRetention(queue.name, await get(queueAt(queue.queue)), "retentionSeconds", values.retentionSeconds)
       }
+      if (values.finishedRetentionSeconds < queue.finishedRetentionSeconds) {
+        const older = values.finishedRetentionSeconds ? ` older than ${duration(values.finishedRetentionSeconds)}` : ""
+        await confirmShortening(queue.name, "finishedRetentionSeconds", `All finished jobs${older} are deleted with their results.`)
+      }
       await call("PATCH", queueAt(queue.queue), values)
       const ignored = subscription ? ["retryPolicy" in values && IGNORED_DELAYS, values.rateLimit && IGNORED_RATE] : []
       say([`Settings saved.${undone()}`, ...ignored].filter(Boolean).join(" "))

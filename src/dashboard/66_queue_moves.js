@@ -26,10 +26,14 @@ function purge(page) {
  */
 async function confirmRetention(name, { counts: { oldestMessageAgeSeconds: age } }, fieldName, seconds) {
   if (age < seconds) return
+  await confirmShortening(name, fieldName, `All messages older than ${duration(seconds)} expire immediately. The oldest is ${duration(age)} old.`)
+}
+
+/** @type {(name: string, fieldName: string, loss: string) => Promise<void>} */
+async function confirmShortening(name, fieldName, loss) {
   let isConfirmed = false
   const { dialog } = confirmByName({
-    title: `Shorten the retention of ${name}?`, name, action: "Shorten retention",
-    warning: `All messages older than ${duration(seconds)} expire immediately. The oldest is ${duration(age)} old. This cannot be undone.`,
+    title: `Shorten the retention of ${name}?`, name, action: "Shorten retention", warning: `${loss} This cannot be undone.`,
     submit() { isConfirmed = true },
   })
   await new Promise((resolve) => { dialog.addEventListener("close", resolve) })

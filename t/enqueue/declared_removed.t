@@ -67,7 +67,7 @@ $server->start;
 
 wait_for { !grep { advice($_) ne $cases{$_}[2] } @names };
 is(advice($_), $cases{$_}[2], "after a restart, the log's advice for $_") for @names;
-like($server->error_log, qr/"retention=4d" and reload, which deletes older messages/,
+like($server->error_log, qr/"retention=4d" and reload, which deletes messages older than that/,
      'the advice for a retention has a warning');
 is(queue($server->client, 'retention')->{retentionSeconds}, 14 * 86_400, 'nothing is reset');
 

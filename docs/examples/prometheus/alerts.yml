@@ -15,7 +15,8 @@ groups:
             max_over_time(queues_problem{severity="error"}[1m]))
         for: 3m
         labels:
-          severity: critical
+          # The endpoint can be a customer's, and its messages wait.
+          severity: '{{ if eq $labels.code "deliveries_failing" }}warning{{ else }}critical{{ end }}'
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}{{ $labels.gate }}: {{ $labels.code }}"
           description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."

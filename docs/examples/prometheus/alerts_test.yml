@@ -516,6 +516,8 @@ tests:
         values: 1x10 stale
       - series: queues_problem{organization="o", project="p", gate="app", code="application_failing", severity="error"}
         values: 1x10 stale
+      - series: queues_problem{organization="o", project="p", queue="app", code="deliveries_failing", severity="error"}
+        values: 1x10 stale
       - series: queues_problem{organization="o", project="p", gate="deploy", code="application_failing", severity="error"}
         values: _x4 1 1 stale
     alert_rule_test:
@@ -529,6 +531,10 @@ tests:
           - exp_labels: {organization: o, project: p, gate: app, code: application_failing, severity: critical}
             exp_annotations:
               summary: "o/p app: application_failing"
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+          - exp_labels: {organization: o, project: p, queue: app, code: deliveries_failing, severity: warning}
+            exp_annotations:
+              summary: "o/p app: deliveries_failing"
               description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
       - alertname: QueuesFailing
         eval_time: 13m

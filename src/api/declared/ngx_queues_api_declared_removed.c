@@ -145,8 +145,10 @@ ngx_queues_api_removed_describe(u_char *buf, ngx_queues_api_declared_t *declared
 
     } else {
         p = ngx_slprintf(p, last, "write \"%s=%s\" and reload%s)", name, value,
-                         ngx_strstr(name, "retention")
-                         ? ", which deletes older messages" : "");
+                         ngx_strcmp(name, "retention") == 0
+                         ? ", which deletes messages older than that"
+                         : ngx_strcmp(name, "finished_retention") == 0
+                         ? ", which deletes the finished jobs" : "");
     }
 
     return (ngx_str_t) { p - buf, buf };

@@ -11,7 +11,7 @@ export async function jobOptions(t) {
   const input = (label) => dialog(page).getByLabel(label)
   const submit = async (name) => {
     const [request] = await Promise.all([page.waitForRequest((sent) => sent.method() !== "GET"), inDialog(page, name).click()])
-    await dialog(page).waitFor({ state: "detached" })
+    await dialog(page).first().waitFor({ state: "detached" })
     return Object.entries(request.postDataJSON()).filter(([field]) => /finished|priorities/.test(field)).map(([, value]) => value)
   }
 
@@ -50,7 +50,9 @@ export async function jobOptions(t) {
   await press(page, "Edit settings")
   await input("Priorities").uncheck()
   await input("Keep finished jobs").fill("0")
-  t.is(await submit("Save"), [0, false], "both are turned off")
+  await inDialog(page, "Save").click()
+  await page.getByRole("dialog", { name: "Shorten the retention" }).getByRole("textbox").fill("jobs")
+  t.is(await submit("Shorten retention"), [0, false], "both are turned off")
   await page.getByRole("radio", { name: "Finished" }).waitFor({ state: "detached" })
 }
 

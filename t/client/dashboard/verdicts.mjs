@@ -144,5 +144,6 @@ export async function retention(t) {
     await closed()
     t.is(await stored(), 600, `${name}: a confirmed change is saved`)
   }
-  t.is(await visible(t, "jobs"), 0, "the messages have expired, as announced")
+  const { receivedMessages = [] } = await t.pubsub("POST", "/subscriptions/billing:pull", { maxMessages: 1, returnImmediately: true })
+  t.is([await visible(t, "jobs"), receivedMessages], [0, []], "the messages have expired, as announced")
 }
