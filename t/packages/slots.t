@@ -129,6 +129,22 @@ scenario $server, 'FIFO groups', sub {
     is($started->('a'), 'a1:1 a2:1 a2:2 a3:1 a4:1', 'its successors lose no attempt');
 };
 
+scenario $server, 'a FIFO job that may have crashed a worker', sub {
+    my ($app) = @_;
+
+    $app->queue(kind => 'fifo');
+    $app->job($app->blocked(1, n => $_), groupId => 'g') for 1 .. 3;
+    $app->api(post => '/q/messages/receive', { maxMessages => 3, visibilityTimeoutSeconds => 0 });
+    $app->work({}, concurrency => 3)->await('start');
+    ok(wait_for(sub { $app->messages('inFlight') == 1 }),
+       'runs alone, so another crash uses no attempt of its successors');
+
+    $app->unblock(1);
+    $app->await(start => 3);
+    is(join(' ', map { "$_->{data}{n}:$_->{attempt}" } $app->events('start')), '1:2 2:2 3:2',
+       'they follow in order');
+};
+
 scenario $server, 'a deleted job', sub {
     my ($app) = @_;
 

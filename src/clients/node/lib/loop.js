@@ -193,6 +193,8 @@ class Loop {
   /** @param {Source} source @param {Delivery[]} group */
   async #runInSlot(source, group) {
     this.#slots.used++
+    // If the first job crashes its workers, the later ones must not use up their attempts with it.
+    if (group[1]?.job.attempt > 1) await Promise.all(group.splice(1).map((later) => later.release()))
     for (let delivery; (delivery = group.shift());) {
       const handlerReturned = delivery.run()
       if (group.length > 0) {

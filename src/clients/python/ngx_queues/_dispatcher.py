@@ -139,6 +139,10 @@ class Dispatcher:
         if source.weight:  # a queue earns no turns while it is empty
             source.turn = self._turn = max(self._turn, source.turn)
         for group in groups.values():
+            # If the first job crashes its workers, the later ones must not
+            # use up their attempts with it.
+            while len(group) > 1 and group[1].job.attempt > 1:
+                group.pop().release()
             if free:
                 free.pop(0).leases = group
                 if source.weight:
