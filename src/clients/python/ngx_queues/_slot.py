@@ -10,6 +10,8 @@ from ._loop import Loop
 
 # A child that cannot import the application would be replaced forever.
 MAX_FAILED_STARTS = 3
+# Each percentage and the outcome. Endless progress must not prevent a timeout.
+MAX_UNREAD_EVENTS = 102
 
 
 class Slot:
@@ -28,6 +30,8 @@ class Slot:
         return bool(self.child and self.child.is_ready and not self.leases)
 
     def advance(self, is_stopping: bool) -> None:
+        if self._running and self._loop.has_passed(self._deadline):
+            self._catch_up()
         if self._running and not self._running.is_held:
             self.close()
         elif self._running and self._loop.has_passed(self._deadline):
@@ -89,6 +93,13 @@ class Slot:
     def close(self, grace_seconds: float = 0) -> str:
         child, self.child, self._running = self.child, None, None
         return child.end(grace_seconds) if child else ""
+
+    def _catch_up(self) -> None:
+        """The job may have ended while on_error or a request blocked."""
+        for _ in range(MAX_UNREAD_EVENTS):
+            if not (self._running and self.child and self.child.pipe.poll()):
+                return
+            self.read()
 
     def _start(self, lease: Lease, child: Child) -> None:
         if not lease.prepare():
