@@ -105,6 +105,14 @@ describe("concurrently", { concurrency: true }, () => {
     }
   })
 
+  it("so does an error whose message is not a string", async () => {
+    const queue = newQueue()
+    const error = Object.assign(new Error(), { message: { __proto__: null, code: 7 } })
+    const { messageId } = await queue.send("a", null, { attempts: 1 })
+    await assert.rejects(new Worker(queue, { a() { throw error } }).drain())
+    await assert.rejects(queue.result(messageId), { lastFailure: /code: 7/ })
+  })
+
   it("a property of every object is not a handler", async () => {
     const queue = newQueue()
     await queue.send("constructor")

@@ -2,6 +2,7 @@
 
 // One received message, from its handler to the report of its outcome.
 
+const { inspect } = require("node:util")
 const { parseJson } = require("./connection")
 const { PermanentError, Postpone, failedWith, toError } = require("./errors")
 const { DEFAULTS, retryDelaySeconds } = require("./handlers")
@@ -17,6 +18,9 @@ const NO_HANDLER_LIMIT_MS = 3_600_000
 
 /** The server rejects unpaired surrogates, which a Buffer replaces. @param {string} text */
 const toReason = (text) => Buffer.from(text.slice(0, MAX_REASON_BYTES)).toString("utf8", 0, MAX_REASON_BYTES)
+
+/** Libraries copy the fields of a response onto their errors. @param {unknown} value */
+const toText = (value) => typeof value === "string" ? value : inspect(value)
 
 /** What a handler sees. It has no receipt handle, so it is safe to log. */
 class Job {
@@ -187,7 +191,7 @@ class Delivery {
   /** @param {Error} error */
   async #reportFailure(error) {
     const { name, attempt, isLastAttempt } = this.job
-    const reason = toReason(`${name}: ${error.name}: ${error.message}`)
+    const reason = toReason(`${name}: ${toText(error.name)}: ${toText(error.message)}`)
     this.#notify(error)
     if (!isLastAttempt && !(error instanceof PermanentError)) {
       return this.#report("visibility", { reason, visibilityTimeoutSeconds: retryDelaySeconds(this.#handler, attempt) })
