@@ -3,8 +3,11 @@
 import time
 import unittest
 import uuid
+from unittest import mock
 
 from ngx_queues import Queue, Worker
+from ngx_queues._dispatcher import Dispatcher
+from ngx_queues._handlers import Outcome
 from ngx_queues._loop import Loop
 from ngx_queues._slot import Slot
 
@@ -30,6 +33,20 @@ class Package(unittest.TestCase):
         time.sleep(0.01)
         slot.advance(is_stopping=False)
         self.assertEqual(lease.route, "reply")
+
+    def test_a_fifo_group_does_not_wait_for_a_poll(self):
+        queue = Queue("q.fifo")
+        queue.send_many([{"name": "a", "group_id": "g"}] * 2)
+        loop = mock.Mock()
+        dispatcher = Dispatcher(Worker(queue, {"a": id}), loop)
+        dispatcher._slots = [mock.Mock(leases=[])]
+        [source] = dispatcher._sources
+        dispatcher._assign(source, queue.request(
+            "POST", "/messages/receive", {"maxMessages": 2}))
+
+        source.receipts.leases[0].end(Outcome(succeeded=True))
+        source.receive(1, wait_seconds=2)
+        self.assertEqual(loop.post.call_args.args[2]["waitSeconds"], 0)
 
 
 if __name__ == "__main__":

@@ -145,6 +145,8 @@ class Dispatcher:
                 group.pop().release()
             if free:
                 free.pop(0).leases = group
+                for lease in group[:-1]:
+                    lease.has_successor = True
                 if source.weight:
                     source.turn += len(group) / source.weight
             else:

@@ -49,6 +49,7 @@ class Lease:
         self.is_in_request = False
         self.is_held = True
         self.is_acknowledged = False
+        self.has_successor = False  # a FIFO job waits for this one's report
 
     def prepare(self) -> bool:
         """Returns whether the job can run. Otherwise it has ended."""

@@ -62,6 +62,8 @@ class Source:
 
     def receive(self, count: int, wait_seconds: int) -> None:
         acks = self.receipts.take_acks()
+        if any(lease.has_successor for lease in acks):
+            wait_seconds = 0  # a poll would hold back the result of the ack
         self.wait_seconds = wait_seconds
         self._receive_started_at = time.monotonic()
         self._loop.post(
