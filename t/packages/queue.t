@@ -23,7 +23,8 @@ my $server = NgxQueues::Server->new(tls => 1, redis => { clock => 1 },
             . 'log_format connections "$uri $connection";',
     server => 'location /prefix/ { access_log %%DIR%%/connections connections;'
               . ' proxy_pass http://127.0.0.1:%%PORT%%/; }'
-              . 'location /echo/ { return 400 $http_authorization; }');
+              . 'location /echo/ { return 400 $http_authorization; }'
+              . q(location /json/ { return 400 '{"error": "e", "message": "$http_authorization"}'; }));
 
 scenario $server, 'a send creates the queue', sub {
     my ($app) = @_;
@@ -148,11 +149,16 @@ scenario $server, 'permissions', sub {
     ok(wait_for(sub { $app->total('acknowledged') }), 'a worker needs one');
     like($app->logged, qr/queues\.(?:get|update)/, 'and warns of unapplied settings');
 
-    for my $connection ({ key => "qk_line\nbreak" }, { url => $server->url . '/echo' }) {
+    for my $connection ({ key => "qk_line\nbreak" }, map { +{ url => $server->url . $_ } } qw{/echo /json}) {
         $app->queue(connection => $connection)->error(send => 'q', 'job');
     }
 
     unlike($app->logged . slurp("$app->{dir}/out"), qr/qk_/, 'no error shows a key');
+
+    my $misplaced = $app->another(QUEUES_KEY => '', QUEUES_KEY_FILE => $key{send})->queue;
+
+    unlike($misplaced->error(send => 'q', 'job')->{message}, qr/qk_/, 'nor one given as a file');
+    $misplaced->end;
 };
 
 scenario $server, 'lost responses', sub {

@@ -42,15 +42,17 @@ function parseJson(text) {
   }
 }
 
-/** @param {string} label @param {http.IncomingMessage} response @param {any} body */
-function responseError(label, { statusCode: status, headers }, body) {
+/** @param {string} label @param {http.IncomingMessage} response @param {any} body @param {string} [key] */
+function responseError(label, { statusCode: status, headers }, body, key) {
   const { error: code, message, field } = typeof body?.error === "string" ? body : {
     error: status === 413 ? "request_too_large" : "invalid_response",
     message: "The response is not from the Queues API; check the URL and nginx's error log.",
     field: null,
   }
   const retryAfterSeconds = Number(headers["retry-after"])
-  return new QueuesError(`${label}: ${status} ${code}: ${message}`, { status, code, field, retryAfterSeconds })
+  const text = `${label}: ${status} ${code}: ${message}`
+  // A proxy's error can quote the request's headers.
+  return new QueuesError(key ? text.replaceAll(key, "[key]") : text, { status, code, field, retryAfterSeconds })
 }
 
 class Connection {
@@ -58,6 +60,7 @@ class Connection {
   #target
   #origin
   #prefix
+  #key
   /** @type {http.OutgoingHttpHeaders} */
   #headers = { "Content-Type": "application/json" }
 
@@ -77,7 +80,8 @@ class Connection {
       throw new TypeError('set QUEUES_PROJECT or the option "project" to ORGANIZATION/PROJECT')
     }
     if (key && !/^\s*[!-~]+\s*$/.test(key)) throw new TypeError("the API key must be printable ASCII without spaces")
-    if (key) this.#headers.Authorization = `Bearer ${key.trim()}`
+    this.#key = key?.trim()
+    if (key) this.#headers.Authorization = `Bearer ${this.#key}`
 
     const { hostname, port } = urlToHttpOptions(parsed)
     this.#transport = transport
@@ -118,7 +122,7 @@ class Connection {
           const status = Number(response.statusCode)
           const value = text === "" && status > 201 ? null : parseJson(text)
           if (status < 300 && value !== undefined) resolve(value)
-          else reject(responseError(label, response, value))
+          else reject(responseError(label, response, value, this.#key))
         })
       }).end(json)
     })

@@ -108,7 +108,11 @@ class Client:
                              "credentials or a query")
         key = key or environment("QUEUES_KEY")
         if not key and (key_file := environment("QUEUES_KEY_FILE")):
-            key = re.sub("(?m)^# .*", "", Path(key_file).read_text())
+            try:
+                key = re.sub("(?m)^# .*", "", Path(key_file).read_text())
+            except OSError as error:  # its path may be a misplaced key
+                raise OSError(error.errno, "Cannot read the file in "
+                              f"QUEUES_KEY_FILE: {error.strerror}") from None
         self._key = key.strip()
         if not re.fullmatch("[!-~]*", self._key):
             raise ValueError("The key must be one word of printable ASCII")
