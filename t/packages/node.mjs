@@ -70,6 +70,13 @@ it("bad arguments are named", async () => {
   ]) await assert.rejects(async () => call(), message)
 })
 
+it("a request whose timeout outlasts the time for retries is still repeated", async () => {
+  const { retry } = require("../../src/clients/node/lib/retry")
+  let requests = 0
+  const request = () => Promise.reject(new exported.QueuesError(`request ${++requests}`, { code: "connection_failed" }))
+  await assert.rejects(retry(request, 0), /request 2/)
+})
+
 it("the key can be in a file with comments", async () => {
   const queue = newQueue()
   writeFileSync(`${TMPDIR}/node.key`, `# a comment\n${QUEUES_KEY}\n`)

@@ -21,8 +21,9 @@ async function retry(request, limitMs = RETRY_MS) {
       return await request()
     } catch (error) {
       const left = deadline - performance.now()
-      if (!isTemporary(error) || left <= 0) throw error
-      await sleep(Math.min(backoffMs(failures, error), Math.ceil(left)))
+      // On a dead connection, the first request takes all the time.
+      if (!isTemporary(error) || (left <= 0 && failures > 0)) throw error
+      await sleep(Math.min(backoffMs(failures, error), Math.max(Math.ceil(left), 0)))
     }
   }
 }
