@@ -5,7 +5,7 @@ import unittest
 import uuid
 from unittest import mock
 
-from ngx_queues import Queue, Worker
+from ngx_queues import Queue, QueuesError, Worker
 from ngx_queues._dispatcher import Dispatcher
 from ngx_queues._handlers import Outcome
 from ngx_queues._loop import Loop
@@ -47,6 +47,20 @@ class Package(unittest.TestCase):
         source.receipts.leases[0].end(Outcome(succeeded=True))
         source.receive(1, wait_seconds=2)
         self.assertEqual(loop.post.call_args.args[2]["waitSeconds"], 0)
+
+    def test_request_outlasts_a_long_poll(self):
+        self.queue.configure()
+        with mock.patch("ngx_queues._http.RESPONSE_SECONDS", 0.1):
+            self.queue.request("POST", "/messages/receive", {"waitSeconds": 1})
+
+    def test_result_retries_until_its_timeout(self):
+        with (mock.patch("ngx_queues._http.Exchange",
+                         side_effect=QueuesError("no response")),
+              mock.patch("ngx_queues._http.time") as clock,
+              self.assertRaises(QueuesError)):
+            clock.monotonic = lambda: clock.sleep.call_count
+            self.queue.result("id", timeout_seconds=60)
+        self.assertEqual(clock.monotonic(), 60)
 
 
 if __name__ == "__main__":

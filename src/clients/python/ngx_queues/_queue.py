@@ -82,7 +82,7 @@ class Queue:
         deadline = time.monotonic() + timeout_seconds
         remaining = timeout_seconds
         while True:
-            job = self._get(id, math.ceil(min(remaining, MAX_WAIT_SECONDS)))
+            job = self._get(id, remaining)
             if job is None:
                 raise JobError(f"Job {id} is not in the queue {self.name}, and "
                                "has no record; see finished_retention_seconds")
@@ -120,7 +120,8 @@ class Queue:
             raise ValueError(f"The path {path!r} must start with / or ?")
         if method == "DELETE":
             return self._request(method, path, body) or None
-        return self._request_creating(method, path, body) or None
+        return self._request_creating(method, path, body,
+                                      wait_seconds=MAX_WAIT_SECONDS) or None
 
     def configure(self) -> None:
         """Applies the settings to the queue, and logs each change."""
@@ -150,9 +151,9 @@ class Queue:
         return self._client.request(method, self._path + path, body, **options)
 
     def _request_found(self, method: str, path: str, body: Json | None = None,
-                       wait_seconds: int = 0) -> Json | None:
+                       **options: Any) -> Json | None:
         try:
-            return self._request(method, path, body, wait_seconds=wait_seconds)
+            return self._request(method, path, body, **options)
         except QueuesError as error:
             if error.code not in NOT_FOUND:
                 raise
@@ -174,10 +175,12 @@ class Queue:
             idempotency_key=os.urandom(16).hex() if self._idempotency else None)
         return [snake_case(entry) for entry in response["messages"]]
 
-    def _get(self, id: str, wait_seconds: int) -> Json | None:
+    def _get(self, id: str, seconds: float) -> Json | None:
+        wait_seconds = math.ceil(min(seconds, MAX_WAIT_SECONDS))
         message = self._request_found(
             "GET", f"{_message_path(id)}?waitSeconds={wait_seconds}",
-            wait_seconds=wait_seconds)
+            wait_seconds=wait_seconds,
+            retry_seconds=max(seconds, RETRY_SECONDS))
         if message is None:
             return None
         job: Json = {**snake_case(message), "name": job_name(message)}
