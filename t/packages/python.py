@@ -34,19 +34,28 @@ class Package(unittest.TestCase):
         slot.advance(is_stopping=False)
         self.assertEqual(lease.route, "reply")
 
-    def test_a_fifo_group_does_not_wait_for_a_poll(self):
-        queue = Queue("q.fifo")
+    def assign_group(self, receives):
+        """A new worker asks for only one job while its children start."""
+        queue = Queue(f"{self.queue.name}.fifo")
         queue.send_many([{"name": "a", "group_id": "g"}] * 2)
-        loop = mock.Mock()
-        dispatcher = Dispatcher(Worker(queue, {"a": id}), loop)
+        for _ in range(receives):
+            response = queue.request("POST", "/messages/receive", {
+                "maxMessages": 2, "visibilityTimeoutSeconds": 0})
+        dispatcher = Dispatcher(Worker(queue, {"a": id}), mock.Mock())
         dispatcher._slots = [mock.Mock(leases=[])]
         [source] = dispatcher._sources
-        dispatcher._assign(source, queue.request(
-            "POST", "/messages/receive", {"maxMessages": 2}))
+        dispatcher._assign(source, response)
+        return source
 
+    def test_a_redelivered_fifo_job_runs_alone(self):
+        leases = self.assign_group(receives=2).receipts.leases
+        self.assertEqual([lease.route for lease in leases], ["", "visibility"])
+
+    def test_a_fifo_group_does_not_wait_for_a_poll(self):
+        source = self.assign_group(receives=1)
         source.receipts.leases[0].end(Outcome(succeeded=True))
         source.receive(1, wait_seconds=2)
-        self.assertEqual(loop.post.call_args.args[2]["waitSeconds"], 0)
+        self.assertEqual(source._loop.post.call_args.args[2]["waitSeconds"], 0)
 
     def test_request_outlasts_a_long_poll(self):
         self.queue.configure()
