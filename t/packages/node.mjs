@@ -112,11 +112,11 @@ describe("concurrently", { concurrency: true }, () => {
     }
   })
 
-  it("so does an error whose message is not a string", async () => {
-    const queue = newQueue()
+  it("so does an error whose message is not a string", async (test) => {
+    const queue = newQueue({ logger: loggerTo([]) })
     const error = Object.assign(new Error(), { message: { __proto__: null, code: 7 } })
     const { messageId } = await queue.send("a", null, { attempts: 1 })
-    await assert.rejects(new Worker(queue, { a() { throw error } }).drain())
+    start(test, new Worker(queue, { a() { throw error } }))
     await assert.rejects(queue.result(messageId), { lastFailure: /code: 7/ })
   })
 

@@ -15,6 +15,15 @@ const { OutageLog } = require("./retry")
 // These backoffs add up to about 10 seconds, as for a send.
 const DRAIN_RETRIES = 6
 
+/** inspect() throws if an error's message cannot become a string. @param {any} error */
+function describe(error) {
+  try {
+    return inspect(error)
+  } catch {
+    return inspect(error.message)
+  }
+}
+
 /** @param {Queues} queues */
 function readQueues(queues) {
   const entries = [queues].flat().map((entry) => {
@@ -100,9 +109,9 @@ class Worker {
     const label = `job ${job.name} (${job.id}), attempt ${job.attempt}`
     try {
       if (this.#onError) await this.#onError(error, job)
-      else this.#logger.error(`${label}: ${inspect(error)}`)
+      else this.#logger.error(`${label}: ${describe(error)}`)
     } catch (failure) {
-      this.#logger.error(`${label}: onError failed: ${inspect(failure)}\nIt was called with ${inspect(error)}`)
+      this.#logger.error(`${label}: onError failed: ${describe(failure)}\nIt was called with ${describe(error)}`)
     }
   }
 }
