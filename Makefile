@@ -224,7 +224,7 @@ clients:
 	@$(MISSING) clients
 	rm -rf $(BUILD)/clients
 	mkdir -p $(BUILD)/clients/node
-	cp -R src/clients/node/. LICENSE $(BUILD)/clients/node
+	cp -R src/clients/node/. $(BUILD)/clients/node
 	@echo 'Building in $(BUILD)/clients:'
 	cd $(BUILD)/clients && npm pack --offline --loglevel=error ./node && rm -r node
 	python3 src/clients/python/build_backend.py $(BUILD)/clients

@@ -61,7 +61,8 @@ PYTHONPATH=from-$name /usr/bin/python3 job.py
 END
 }
 
-is(slurp("$top/src/clients/python/LICENSE"), slurp("$top/LICENSE"), 'the license is current');
+is(slurp("$top/src/clients/$_/LICENSE"), slurp("$top/LICENSE"), "$_: the license is current")
+    for qw/node python/;
 
 $server->finish;
 done_testing;

@@ -64,6 +64,7 @@ it("bad arguments are named", async () => {
     [() => new Worker("a", {}), /takes a Queue/],
     [() => new Worker([queue, { queue, weight: 1 }], {}), /all queues or to none/],
     [() => new Worker(queue, run), /maps job names/],
+    [() => new Worker(queue, new Map([["a", run]])), /plain object/],
     [() => new Worker(queue, { a: { run, retries: 1 } }), /unknown option "retries" of handler "a"/],
     [() => new Worker(queue, {}, { concurrency: "2" }), /concurrency .* string 2/],
     [() => new Postpone(43_201), /43200/],
@@ -86,7 +87,10 @@ it("the key can be in a file with comments", async () => {
 
 it("a job that is lost to a blocked event loop is reported with that cause", async () => {
   const queue = newQueue()
-  const block = () => { callSync(queue, 'request("POST", "/messages/receive", { waitSeconds: 20 })') }
+  const block = () => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000)
+    callSync(queue, 'request("POST", "/messages/receive", { waitSeconds: 20 })')
+  }
   await queue.send("block")
   await assert.rejects(new Worker(queue, { block }, { visibilityTimeoutSeconds: 1 }).drain(), /event loop was blocked/)
 })

@@ -54,6 +54,16 @@ scenario $server, 'a send creates the queue', sub {
     is($app->end, 0, 'an idle producer lets its process exit');
 };
 
+scenario $server, 'a part of a redrive policy', sub {
+    my ($app) = @_;
+
+    for my $count (20, 30) {
+        $app->queue(redrivePolicy => { maxReceiveCount => $count })->call(configure => 'q');
+        is_deeply([ @{ $app->api(get => '/q')->{redrivePolicy} }{qw/maxReceiveCount onExpiry/} ],
+                  [ $count, 'deadLetter' ], 'keeps the other fields');
+    }
+};
+
 scenario $server, 'sendMany', sub {
     my ($app) = @_;
 

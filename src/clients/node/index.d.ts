@@ -32,7 +32,8 @@ export interface QueueSettings {
   maxInFlightPerGroup?: number
   priorities?: boolean
   rateLimit?: { messages: number, periodSeconds?: number, burst?: number } | null
-  redrivePolicy?: { deadLetterQueueId: string, maxReceiveCount: number, onExpiry?: "deadLetter" | "delete" } | null
+  /** Omitted fields keep their values. */
+  redrivePolicy?: { deadLetterQueueId?: string, maxReceiveCount?: number, onExpiry?: "deadLetter" | "delete" } | null
   retryPolicy?: { delaysSeconds: readonly number[] } | null
   /** Replaces the whole list. */
   schedules?: readonly Schedule[] | null

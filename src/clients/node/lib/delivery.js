@@ -133,7 +133,8 @@ class Delivery {
   /** @param {number} now */
   checkForLapse(now) {
     const timeoutMs = this.#context.visibilityTimeoutSeconds * 1000
-    if (now - this.renewedAt < timeoutMs) return
+    // The server started the timeout before its response arrived.
+    if (now - this.renewedAt < 0.9 * timeoutMs) return
     this.#lapse ??= now - this.heartbeatAt > timeoutMs / 2
       ? "the event loop was blocked, which stops the heartbeats; move that work to a thread, or raise visibilityTimeoutSeconds"
       : "its heartbeats did not reach the server"

@@ -13,7 +13,7 @@ class QueuesError extends Error {
     this.status = details.status ?? null
     this.code = details.code
     this.field = details.field ?? null
-    if (details.retryAfterSeconds) this.retryAfterSeconds = details.retryAfterSeconds
+    if (details.retryAfterSeconds) this._retryAfterSeconds = details.retryAfterSeconds
   }
 }
 

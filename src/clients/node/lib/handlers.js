@@ -24,7 +24,10 @@ function readHandler(name, handler) {
 
 /** @param {import("..").Handlers} handlers */
 function readHandlers(handlers) {
-  if (typeof handlers !== "object" || !handlers) throw new TypeError("the handlers must be an object that maps job names to functions")
+  // A Map's entries and a class's methods are not the object's own fields.
+  if (typeof handlers !== "object" || !handlers || (Object.keys(handlers).length === 0 && handlers.constructor?.name !== "Object")) {
+    throw new TypeError("the handlers must be a plain object that maps job names to functions")
+  }
   return new Map(Object.entries(handlers).map(([name, handler]) => [name, readHandler(name, handler)]))
 }
 

@@ -70,7 +70,9 @@ class RemoteQueue {
   async update(before, settings) {
     const changes = Object.entries(settings).filter(([field, value]) => show(value) !== show(before[field]))
     if (changes.length === 0) return before
-    const after = await this.request("PATCH", "", Object.fromEntries(changes))
+    const fields = /** @type {Description} */ (Object.fromEntries(changes))
+    fields.redrivePolicy &&= { ...before.redrivePolicy, ...fields.redrivePolicy }
+    const after = await this.request("PATCH", "", fields)
     for (const [field] of changes) {
       const [from, to] = [show(before[field]), show(after[field])]
       if (from !== to) this.logger.info(`queue ${this.name}: changed ${field} from ${from} to ${to}`)
@@ -83,8 +85,9 @@ class RemoteQueue {
     const queue = {
       kind: this.name.endsWith(".fifo") ? "fifo" : "standard",
       retentionSeconds: 400 * DAY,
-      redrivePolicy: { deadLetterQueueId: deadName, maxReceiveCount: MAX_ATTEMPTS, onExpiry: "deadLetter" },
       ...this.settings,
+      redrivePolicy: this.settings.redrivePolicy === null ? null
+        : { deadLetterQueueId: deadName, maxReceiveCount: MAX_ATTEMPTS, onExpiry: "deadLetter", ...this.settings.redrivePolicy },
       name: this.name,
     }
     if (queue.redrivePolicy?.deadLetterQueueId === deadName) {

@@ -8,7 +8,7 @@ const LOG_INTERVAL_MS = 60_000
 
 /** @param {number} earlierFailures @param {unknown} error */
 function backoffMs(earlierFailures, error) {
-  const requested = error instanceof QueuesError ? error.retryAfterSeconds ?? 0 : 0
+  const requested = error instanceof QueuesError ? error._retryAfterSeconds ?? 0 : 0
   const backoff = Math.min(200 * 2 ** earlierFailures, 5000) * (0.5 + Math.random() / 2)
   return Math.max(backoff, Math.min(requested, 60) * 1000)
 }

@@ -152,7 +152,7 @@ class Source {
   #warnAboutPolicies({ retryPolicy, redrivePolicy }) {
     if (retryPolicy) this.#warn("its retryPolicy is added to the handlers' delays; set retryPolicy to null")
     const attempts = Math.max(...Array.from(this.#context.handlers.values(), (handler) => handler.attempts))
-    if (redrivePolicy && redrivePolicy.maxReceiveCount < attempts) {
+    if (redrivePolicy?.maxReceiveCount && redrivePolicy.maxReceiveCount < attempts) {
       this.#warn(`its maxReceiveCount of ${redrivePolicy.maxReceiveCount} caps a handler's ${attempts} attempts; raise it`)
     }
   }
