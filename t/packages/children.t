@@ -7,12 +7,14 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Clock;
 use NgxQueues::Packages qw/$PYTHON %PYTHON_ENV/;
 use NgxQueues::Process qw/reap slurp spawn stop temp_dir/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $server = NgxQueues::Server->new;
+# No lease expires, however slow the machine is.
+my $server = NgxQueues::Server->new(redis => { clock => NgxQueues::Clock->new(stopped_at => time) });
 my ($app, $log);
 
 sub new_project {

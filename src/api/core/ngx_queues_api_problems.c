@@ -299,7 +299,8 @@ ngx_queues_api_verdict_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
 
     if (verdict->has_trend) {
         change.data = buf;
-        change.len = ngx_sprintf(buf, "%.1f", verdict->trend / 10.0) - buf;
+        change.len = ngx_sprintf(buf, "%.1f", (double) verdict->trend / 10)
+                     - buf;
 
         ngx_queues_json_raw(out, "backlogChangePerMinute", &change);
     }

@@ -2,6 +2,7 @@
 /* Finds the queue that a request to a queues_enqueue location is for. */
 
 #include "ngx_queues_api_enqueue.h"
+#include "../core/ngx_queues_api_site.h"
 
 
 void
