@@ -28,7 +28,7 @@ my $GATES = $NgxQueues::Gates::GATES;
 wait_for { !$client->get("$GATES/a-first")->{json}{counts}{incomplete} };
 
 my %app = (name => 'app', state => 'active', maxConcurrency => 100, maxConcurrencyPerGroup => 0,
-           maxWaiting => 1000, counts => { running => 0, waiting => 0 });
+           maxWaiting => 1000, counts => { running => 0, waiting => 0 }, problems => []);
 
 is_deeply($client->get($GATES)->{json}, { gates => [
     { %app, name => 'a-first', maxConcurrency => 5, maxConcurrencyPerGroup => 2, maxWaiting => 9 },
@@ -39,7 +39,11 @@ is_deeply($site->api(PATCH => '', { maxConcurrency => 10_000, maxWaiting => unde
 
 like($site->api(POST => '/pause', { durationSeconds => 600 })->{json}{pausedUntil},
      qr/^\d{4}-\d\d-\d\dT[\d:]{8}Z\z/, 'a pause with a duration');
-is_deeply($site->api(POST => '/pause')->{json}, { %app, maxConcurrency => 10_000, state => 'paused' },
+
+my $paused = $site->api(POST => '/pause')->{json};
+
+$_ = $_->{code} for @{ $paused->{problems} };
+is_deeply($paused, { %app, maxConcurrency => 10_000, state => 'paused', problems => ['paused'] },
           'a second pause replaces it');
 is($site->api(PATCH => '', { maxConcurrency => 100 })->{json}{state}, 'paused', 'a PATCH keeps it');
 is_deeply($site->api(POST => '/resume')->{json}, \%app, "resume $_") for 1, 2;

@@ -41,7 +41,7 @@ for my $ordered (0, 1) {
         $p->sub($sub, 'orders', ackDeadlineSeconds => 60, enableMessageOrdering => $ordered ? \1 : \0);
         is($p->counts($sub)->{body},
            '{"counts":{"visible":0,"inFlight":0,"delayed":0,"oldestMessageAgeSeconds":0,"approximateBytes":0},'
-           . '"totals":{"sent":0,"acknowledged":0,"expired":0,"deadLettered":0,"dropped":0}}', 'nothing');
+           . '"totals":{"sent":0,"acknowledged":0,"expired":0,"deadLettered":0,"dropped":0},"problems":[]}', 'nothing');
         $send->(5);
         is(told($sub), '5/0/0 5/0/0/0/0', 'published');
         my @m = $p->pull($sub, 3);

@@ -16,7 +16,7 @@ our $policy = '"retryPolicy":{"delaysSeconds":[60,600]}';
 our $target = '"state":"paused","target":{"url":"https://hooks.example.com/"}';
 our $text = "Push deliveries ignore the queue's retry policy\\. [^\"]*set the subscription's";
 our $warning = "\"warning\":\"$text";
-our $no_warning = '^(?!.*"warning")';
+our $no_warning = '^(?!.*"warning":)';
 
 plan tests => 2 * (5 + 3 + 2 + 3 + 3);
 

@@ -37,7 +37,7 @@ __DATA__
 === the error for an unknown state names all of them
 --- request eval: "GET $::queues/jobs/messages?state=failed"
 --- error_code: 400
---- response_body_like: must be \\"visible\\", \\"inFlight\\", \\"running\\", \\"retrying\\" or \\"delayed\\"
+--- response_body_like: must be \\"visible\\", \\"inFlight\\", \\"running\\", \\"retrying\\", \\"delayed\\" or \\"finished\\"
 
 === the plain list has no counts
 --- request eval: "GET $::queues"

@@ -69,7 +69,8 @@ ngx_queues_api_record_write(ngx_queues_json_t *out,
         : "deleted");
 
     ngx_queues_store_message_write_metadata(out, record);
-    ngx_queues_json_time(out, "finishedAt", record->finished_at / 1000);
+    ngx_queues_json_time(out, "finishedAt",
+                         (int64_t) (record->finished_at / 1000));
     ngx_queues_store_message_write_count(out, record);
 
     if (record->failure.len) {
