@@ -263,7 +263,7 @@ for my $ordered ('', 'o') {
     my $start = sub {
         fresh();
         topic('t');
-        topic('dl');
+        topic('dl', ret => 600);
         return subscribe('s', 't', mrc => 1, flags => $ordered, @_);
     };
 
