@@ -153,7 +153,7 @@ webhook('/fine') for 1 .. 10;
 $failing->send(('x') x 5);
 $failing->fail(7200, 'declined', $failing->receive(maxMessages => 5));
 webhook('/inbox', 'outdated') for 1 .. 3;
-1 while $large->post('/messages', { messages => [ { body => 'x' x 20_000 } ] })->{status} == 201;
+$large->post('/messages', { messages => [ { body => 'x' x 20_000 } ] }) for 1 .. 100;
 spurt("$dir/broken", '');
 $client->post($pushed, { messages => [ { body => 'x' } ] });
 

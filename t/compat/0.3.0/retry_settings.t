@@ -63,8 +63,10 @@ for ([first_old => $old, $current], [first_current => $current, $old]) {
     my ($newer) = grep { $_->{state} } @queues;
 
     is_deeply([delete @$newer{qw/retryPolicy state fairGroups maxInFlightPerGroup
-                                 deadLettersOnExpiry rateLimit/}],
-              [undef, 'active', JSON::PP::false, 0, JSON::PP::false, undef],
+                                 deadLettersOnExpiry rateLimit priorities
+                                 finishedRetentionSeconds/}],
+              [undef, 'active', JSON::PP::false, 0, JSON::PP::false, undef,
+               JSON::PP::false, 0],
               "$name: defaults");
     is_deeply($queues[1], $queues[0], 'the other version replays the response');
 }
