@@ -21,6 +21,7 @@
 #include "ngx_queues_store_metrics.h"
 #include "../core/ngx_queues_store_call.h"
 #include "../../base/crypto/ngx_queues_base_handle.h"
+#include "../../conf/ngx_queues_conf.h"
 
 
 #define NGX_QUEUES_STORE_PAGE          100
