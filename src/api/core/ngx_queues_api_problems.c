@@ -139,9 +139,11 @@ ngx_queues_api_problem_add_sends(ngx_queues_conf_main_t *qmcf,
     worst = NGX_QUEUES_SERIES_QUIET;
 
     for (i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-        state = keys[i].name.len
-                ? ngx_queues_traffic_read(qmcf, &keys[i], &traffic)
-                : NGX_QUEUES_SERIES_QUIET;
+        if (keys[i].name.len == 0) {
+            continue;
+        }
+
+        state = ngx_queues_traffic_read(qmcf, &keys[i], &traffic);
 
         /* they are from scanners, unless a new inbox has the wrong scheme */
 
