@@ -7,7 +7,7 @@ local History, Keys = require('queue.history'), require('queue.keys')
 local RateLimit, Settings = require('queue.rate_limit'), require('queue.settings')
 local Failing, Subscription = require('push.failing'), require('push.subscription')
 local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
-local Waiting = require('problems.waiting')
+local Policy, Waiting = require('push.policy'), require('problems.waiting')
 local call, try, floor = redis.call, redis.pcall, math.floor
 
 local WINDOW = 300              -- seconds of history that describe the present
@@ -26,6 +26,7 @@ local function push_facts(root, subscription)
              health = health, is_unserved = is_unserved, succeeded_at = succeeded_at,
              failed_at = failed_at, class = class, status = status, message = message,
              failing_since = Failing.failure_series(subscription) or 0,
+             dropped_reports = { Policy.dropped_reports(root, subscription) },
              deliveries = tonumber(subscription.nd) or 0,
              failures = tonumber(subscription.ne) or 0 }
 end

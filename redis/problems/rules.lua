@@ -154,6 +154,11 @@ local function subscription_paused(queue)
 end
 
 
+local function reports_dropped(queue)
+    return unpack(queue.push and queue.push.dropped_reports or {})
+end
+
+
 local function dead_letters(queue)
     local age = queue.now - queue.last_forwarded
 
@@ -253,6 +258,7 @@ Rules.LIST = {
     { 'backlog_growing', 'Backlog is growing', WARNING, backlog_growing, 'backlog' },
     { 'old_backlog', 'Old backlog', WARNING, old_backlog, 'backlog' },
     { 'expired', 'Expired messages', WARNING, expired, 'backlog' },
+    { 'reports_dropped', 'Reports are dropped', WARNING, reports_dropped, 'push' },
     { 'retrying', 'Retrying', INFO, retrying },
     { 'rate_limited', 'Rate limited', INFO, rate_limited },
 }

@@ -31,7 +31,7 @@ local AGAIN = 1000          -- ms until a failed one of a queue without visibili
 local LOST, CHANGED, FULL, LIMITED = 1, 2, 3, 5
 Delivery.NONE = 4
 
-local AUTO_PAUSED = 2       -- starts the reply of push_settle
+Delivery.AUTO_PAUSED = 2    -- starts the reply of push_settle
 
 -- Positions in the arguments of push_claim, push_settle and push_done.
 local WORKER, FENCE, VERSION = 2, 3, 4
@@ -198,7 +198,7 @@ end
 -- 0    the queue's visibility timeout (seconds), and what receive answers: where
 --      there are no messages, the queue's next change publishes a hint
 -- 1    the worker is not the owner, or the subscription is paused or deleted
--- 2    settings have changed, and these are they: 15 elements, as of push_sync
+-- 2    settings have changed, and these are they: 18 elements, as of push_sync
 -- 3    as many deliveries are open as may be: in how many ms the first one counts
 --      as given up; or 1 if the search for a new message is incomplete; or
 --      when to repeat a sweep that took nothing
@@ -456,7 +456,8 @@ end
 -- the owner any more.  Where the subscription or the queue is gone, what is
 -- left of them is done all the same.
 -- Cost: as of ack, visibility and receive together.
--- finish optionally replaces Delivery.finish().
+-- finish optionally replaces Delivery.finish().  A second result is the number of
+-- acknowledged messages.
 function Delivery.push_settle(root, args, finish)
     local k, _, _, _, new_token, token, q, gen, outcome, window, ok =
         unpack(args, 1, 11)
@@ -513,7 +514,7 @@ function Delivery.push_settle(root, args, finish)
     if open and blames_endpoint and not s.x
         and Failing.extend_series(root, k, now)
     then
-        was_open, s.st = AUTO_PAUSED, 'p'
+        was_open, s.st = Delivery.AUTO_PAUSED, 'p'
     end
 
     if new_token ~= '' then
@@ -521,9 +522,9 @@ function Delivery.push_settle(root, args, finish)
                                   { was_open })
 
         if fine and not reply.err then
-            return reply
+            return reply, done
         end
     end
 
-    return { was_open, Delivery.NONE, now }
+    return { was_open, Delivery.NONE, now }, done
 end

@@ -67,8 +67,11 @@ local function interruption(root, subscription, now)
 
     if declined_at then
         -- An owner that does not know the format blames the secret, and does
-        -- not set df.
-        if subscription.fm ~= '' and subscription.df ~= subscription.fn then
+        -- not set df.  One that does not know the marks in hd blames the headers.
+        if subscription.fm ~= '' and subscription.df ~= subscription.fn
+            or match(reason, '^The headers were set')
+               and Restricted.needs_header_marks(subscription)
+        then
             reason = NODE_TOO_OLD
         end
 

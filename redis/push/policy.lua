@@ -6,8 +6,10 @@
 local Policy = ...
 local Context, Rate = require('lib.context'), require('lib.rate')
 local Keys, Report = require('queue.keys'), require('lib.report')
-local Settings = require('queue.settings')
+local Records, Settings = require('queue.records'), require('queue.settings')
 local match, ceil, max, min = string.match, math.ceil, math.max, math.min
+
+local RECENT_DROP = 600     -- seconds
 
 
 -- Whether a text may be stored in rp or rl.
@@ -94,6 +96,28 @@ function Policy.next_attempt(subscription)
 end
 
 
+-- Returns a sentence if reports are dropped (see push/reports.lua), and advice.
+function Policy.dropped_reports(root, subscription)
+    if subscription.rq == '' then
+        return
+    end
+
+    local is_readable, queue = pcall(Records.find_plan, root, subscription.rq)
+
+    if is_readable and not queue then
+        return 'Delivery reports are dropped, because the report queue was deleted.',
+               "Set the subscription's report queue again, or remove it."
+    end
+
+    local time, cause = match(subscription.rd or '', '^(%d+) (.-)%.?$')
+
+    if time and math.abs(Context.now() / 1000 - time) < RECENT_DROP then
+        return 'Delivery reports were dropped in the last 10 minutes: ' .. cause .. '.',
+               'Consume the reports, or raise the limit. Deliveries continue.'
+    end
+end
+
+
 -- Returns a subscription's warning, or an empty string.  queue_settings has the
 -- fields rl and rp of its queue, if they are stored.
 function Policy.warning(root, subscription, queue_settings)
@@ -102,6 +126,12 @@ function Policy.warning(root, subscription, queue_settings)
         match(subscription.rp, '^[^ ]*'), queue.mrc, queue.ret / 1000)
 
     warning = Settings.add_rate_warning(warning or '', (queue_settings.rl or '') ~= '')
+
+    local dropped = Policy.dropped_reports(root, subscription)
+
+    if dropped then
+        warning = warning == '' and dropped or dropped .. ' ' .. warning
+    end
 
     return Settings.add_retry_warning(
         warning, subscription.rp == '' and (queue_settings.rp or '') ~= '')

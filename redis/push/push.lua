@@ -236,7 +236,7 @@ function Push.push_note(key, args)
 end
 
 
--- What the owner of a subscription needs, 15 elements appended.
+-- What the owner of a subscription needs, 18 elements appended.
 -- Elements: K Q fn ver url to bs mc sec w x (empty except for Pub/Sub) hd, the
 -- name of the queue or Pub/Sub subscription, rp and fm.
 function Push.job(out, root, s)
@@ -246,7 +246,7 @@ function Push.job(out, root, s)
                       s.x or '', s.hd,
                       s.x and match(match(s.x, '^[^\n]*'), '[^/]*$')
                       or Subscription.subscribed_queue(root, s).name or '',
-                      s.rp, s.fm)
+                      s.rp, s.fm, s.ah, s.sg, s.rq)
 end
 
 

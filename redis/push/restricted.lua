@@ -26,7 +26,8 @@
 --
 -- A rotation through a node that does not know fm stores a raw subscription's
 -- secret without its "!".  A newer node restores that when it next takes or
--- updates the subscription, or reloads its settings.
+-- updates the subscription, or reloads its settings.  The same goes for the
+-- marks that an older node removes when it replaces the headers.
 
 local Restricted = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
@@ -49,6 +50,7 @@ local NEVER = '9000000000000000'    -- their score
 local SAMPLE = 100
 local OFFER_LIFETIME = 20           -- seconds
 local MAX_LACKS = 256               -- bytes of the field ob
+local NO_HEADERS = ' ! !'           -- hd with nothing but marks
 
 -- Seconds.  An owner keeps a subscription until the messages that the previous
 -- one postponed have returned, so two nodes cannot starve each other.
@@ -92,6 +94,37 @@ function Restricted.unguarded_secrets(subscription)
 end
 
 
+-- Whether a subscription has a setting that version 0.5.0 would ignore, or a URL
+-- for which it would fail every attempt.
+function Restricted.needs_header_marks(subscription)
+    local host = match(subscription.url:lower(), '^http://([^:/?]*)')
+
+    return subscription.ah ~= '' or subscription.sg ~= '' or subscription.rq ~= ''
+           or host and not subscription.x and not find(host, '^localhost%.?$')
+end
+
+
+-- That version declines a subscription whose headers are for another origin, so
+-- the origin gets a "!".  So does the ciphertext, or its rotation would rewrite both.
+local function guard_headers(root, subscription)
+    local stored = subscription.hd
+
+    if Restricted.needs_header_marks(subscription) then
+        stored = stored == '' and NO_HEADERS or gsub(stored, ' ', ' !')
+    end
+
+    if stored ~= subscription.stored_hd then
+        call('HSET', Keys.subscription(root, subscription.k), 'hd', stored)
+        subscription.stored_hd = stored
+    end
+end
+
+
+function Restricted.unguarded_headers(stored)
+    return stored == NO_HEADERS and '' or (gsub(stored, ' !', ' '))
+end
+
+
 -- Adds or removes the two guards against claims by legacy workers.  A
 -- legacy node resets the state on resume and removes the placeholders when
 -- an owner dies, so neither is enough alone.
@@ -100,6 +133,7 @@ function Restricted.guard_subscription(root, subscription)
     local deliveries = Subscription.deliveries(root, id)
 
     guard_format(root, subscription)
+    guard_headers(root, subscription)
 
     if excludes_legacy(subscription) then
         local entries = {}

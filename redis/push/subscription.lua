@@ -29,7 +29,10 @@
 --     url             The endpoint, or "location:NAME"
 --     to, bs, mc      Timeout (s), batch size, max concurrency
 --     st              a: active; r: active but restricted; p: paused
---     hd              Custom headers, as "NAMES ORIGIN CIPHERTEXT"
+--     hd              Custom headers, as "NAMES ORIGIN CIPHERTEXT", with the
+--                     marks of guard_headers() in push/restricted.lua
+--     ah, sg          Attribute headers, signature: see ngx_queues_store_target.h
+--     rq, rd, ru, rb  See push/reports.lua
 --     rp              The retry policy, as "DELAY,DELAY STATUS,STATUS" (s)
 --     pt              Its pauseAfterSeconds: see Policy.split_retry()
 --     rl, rt          The rate limit, as "REQUESTS,PERIOD,BURST" (s); its
@@ -81,11 +84,11 @@ local PREVIOUS = 86400      -- s for which the secret before is still in use
 local FIELDS = { 'id', 'q', 'url', 'to', 'bs', 'mc', 'st', 'ct', 'ut', 'fl', 'ls',
                  'le', 'nd', 'ne', 'nm', 'sec', 'ver', 'o', 'fn', 'w', 'x', 'v',
                  'hd', 'dc', 'us', 'rp', 'rl', 'rt', 'na', 'fm', 'df', 'pt', 'fs',
-                 'pb' }
+                 'pb', 'ah', 'sg', 'rq', 'rd' }
 
--- Settings that may be absent or empty: headers, retry policy, rate limit and
--- format.
-local OPTIONAL = { hd = true, rp = true, rl = true, fm = true }
+-- Settings that may be absent or empty.
+local OPTIONAL = { hd = true, rp = true, rl = true, fm = true, ah = true, sg = true,
+                   rq = true }
 
 
 -- A subscription, or nothing.
@@ -96,7 +99,8 @@ function Subscription.read_subscription(root, k)
 
     if s.id then
         s.k, s.hd, s.rp, s.rl = k, s.hd or '', s.rp or '', s.rl or ''
-        s.fm = s.fm or ''
+        s.fm, s.ah, s.sg, s.rq = s.fm or '', s.ah or '', s.sg or '', s.rq or ''
+        s.stored_hd, s.hd = s.hd, Restricted.unguarded_headers(s.hd)
 
         return s
     end
@@ -154,11 +158,12 @@ end
 Subscription.health_of = health_of
 
 
--- Appends the 31 elements that tell of a subscription.
+-- Appends the 34 elements that tell of a subscription.
 -- Elements: K id Q queue-id queue-name url to bs mc st ct ut, the six of
 -- health_of(), then nd ne nm hd, 1 if it has an owner, rp, rl, the time of the
 -- next attempt, a warning, fm, the start of the failure series, the cause of a
--- pause and the newest secret.  rp includes pt.  Absent values are 0 or empty.
+-- pause, the newest secret, ah, sg and rq.  rp includes pt.
+-- Absent values are 0 or empty.
 local function tell(out, root, s)
     local queue = Subscription.subscribed_queue(root, s)
     local health, succeeded, at, class, status, message = health_of(root, s)
@@ -171,7 +176,7 @@ local function tell(out, root, s)
                       Policy.join_retry(s), s.rl, Policy.next_attempt(s),
                       Policy.warning(root, s, queue), s.fm,
                       Failing.failure_series(s) or 0, Failing.paused_by(s),
-                      match(s.sec or '', '^%d+ !?([^ ]+)') or '')
+                      match(s.sec or '', '^%d+ !?([^ ]+)') or '', s.ah, s.sg, s.rq)
 end
 
 
@@ -208,8 +213,11 @@ local function is_valid_setting(field, value)
         return value == '' or value == 'raw'
     end
 
-    return field == 'url' or field == 'hd'
-           or OPTIONAL[field] and Policy.is_valid(field, value)
+    if field == 'rp' or field == 'rl' then
+        return Policy.is_valid(field, value)
+    end
+
+    return field == 'url' or OPTIONAL[field]
 end
 
 
@@ -231,7 +239,7 @@ local function answered(root, key, hash)
 
     -- Legacy nodes replay the same record, so it has only their 21 elements.
     return Lib.append(out, '', 0, '', '', 0, '', '', 0,
-                      parts[10] == 'p' and 'request' or '', '')
+                      parts[10] == 'p' and 'request' or '', '', '', '', '')
 end
 
 
@@ -260,7 +268,7 @@ end
 -- subscription_create: makes the subscription of a queue.
 -- paused: a active, p paused.  secret is encrypted.  idempotency is absent, or
 -- a key and the request's hash; a repeat within 24 hours gets the first reply,
--- with replayed 1.  target is pairs of a field (hd rp rl fm) and its value.
+-- with replayed 1.  target is pairs of a field of OPTIONAL and its value.
 -- active counts the project's active subscriptions.  Errors: NOQUEUE, SUBEXISTS
 -- (the queue has one), IDTAKEN (K is in use), CONFLICT.
 -- Cost: O(log subscriptions).
@@ -399,7 +407,7 @@ end
 
 -- subscription_update: changes settings, also where memory is full: deliveries
 -- make room there.  Where all is as it was, that is no change.
--- target is pairs of a field (url hd rp rl fm to bs mc) and its value.
+-- target is pairs of a field (url to bs mc, or one of OPTIONAL) and its value.
 -- Errors: NOSUB.
 -- Cost: O(fields).
 Subscription.subscription_update = with_subscription(function(root, args, s)
@@ -424,6 +432,9 @@ Subscription.subscription_update = with_subscription(function(root, args, s)
 
             if field == 'url' then
                 Lib.append(changes, 'fs', '')
+
+            elseif field == 'rq' then
+                Lib.append(changes, 'rd', '')
 
             elseif field == 'rl' then
                 new_rate = value
@@ -501,16 +512,28 @@ end)
 -- subscription_rotate: a new secret.  For 24 hours the one before is in use as
 -- well.
 -- old_headers is hd as it was read; new_headers is hd encrypted with the
--- current key.  Errors: NOSUB.
+-- current key.  The next two are the same for sg.  If the secret is "=", only
+-- these change.  Errors: NOSUB.
 -- Cost: O(1).
 Subscription.subscription_rotate = with_subscription(function(root, args, s)
-    local sealed, old_headers, new_headers = unpack(args, 2, 4)
+    local sealed = args[2]
 
     if not sealed or not match(sealed, '^[^ ]+$') then
         return Report.wrong('subscription_rotate')
     end
 
     call('SCARD', Subscription.active(root))  -- a key of a wrong type fails here
+
+    for field, at in pairs({ hd = 3, sg = 5 }) do
+        if s[field] ~= '' and s[field] == args[at] and args[at + 1] then
+            call('HSET', Keys.subscription(root, s.k), field, args[at + 1])
+        end
+    end
+
+    if sealed == '=' then
+        return answer(root, 0, Restricted.guard_subscription(root,
+            Subscription.read_subscription(root, s.k)))
+    end
 
     local now = floor(Context.now() / 1000)
     local secrets = { '0 ' .. sealed }
@@ -521,10 +544,6 @@ Subscription.subscription_rotate = with_subscription(function(root, args, s)
         if ends > now and #secrets < SECRETS then
             secrets[#secrets + 1] = Lib.text(ends) .. ' ' .. old
         end
-    end
-
-    if new_headers and s.hd == old_headers then
-        call('HSET', Keys.subscription(root, s.k), 'hd', new_headers)
     end
 
     return Subscription.change_subscription(root, s, 'sec',

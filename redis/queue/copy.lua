@@ -1,5 +1,6 @@
 -- "copy=" of queues_enqueue.  The call that stores a request also stores its copy
 -- in the archive, so no disconnect, reload or failover comes between the two.
+-- Delivery reports follow the same rules.
 
 local Copy = ...
 local FifoRequests, Context = require('fifo.send_requests'), require('lib.context')
@@ -96,29 +97,27 @@ end
 
 
 -- Returns an outcome or an error.
-local function attempt(queue, send)
-    local root, message = queue.root, send.messages[1]
-    local body, attributes = StoredReply.without_request(
-        send.packed_copy or message.body, send.packed_copy and '' or message.attributes)
-    local copy = {
-        longest = send.longest, is_original = true,
-        messages = { { group = message.group, body = body, attributes = attributes } }
-    }
-
-    return check_room(root, Admission.bytes(copy.messages), send.packing)
-           or select(2, (queue.fifo and FifoRequests or SendStandard).run_alone(
-                  root, send.archive, copy))
+local function attempt(root, ref, copies, is_fifo, packing)
+    return check_room(root, Admission.bytes(copies.messages), packing)
+           or select(2, (is_fifo and FifoRequests or SendStandard).run_alone(
+                  root, ref, copies))
            or 'stored'
 end
 
 
--- Copies the message that a send has stored in a queue.  The copy has its body,
--- group and attributes except ezgh.reply, and the archive's delay.  It never fails
--- the send: the result is "stored", or "skipped", "missing" or "failed" and a cause.
--- Cost: that of a send, and an INFO every 10 ms.
-function Copy.store(queue, send)
-    local succeeded, result = pcall(attempt, queue, send)
+local function attempt_copy(queue, send)
+    local message = send.messages[1]
+    local body, attributes = StoredReply.without_request(
+        send.packed_copy or message.body, send.packed_copy and '' or message.attributes)
 
+    return attempt(queue.root, send.archive, {
+        longest = send.longest, is_original = true,
+        messages = { { group = message.group, body = body, attributes = attributes } }
+    }, queue.fifo, send.packing)
+end
+
+
+local function outcome_of(causes, succeeded, result)
     if succeeded and type(result) == 'string' then
         return result
     end
@@ -127,5 +126,20 @@ function Copy.store(queue, send)
     local code, detail = match(text, 'QUEUES (%u+) (.*)')
 
     return (code == 'NOQUEUE' and 'missing ' or 'failed ')
-           .. (CAUSES[code] or detail or text)
+           .. (causes[code] or detail or text)
+end
+
+
+-- Copies the message that a send has stored in a queue.  The copy has its body,
+-- group and attributes except ezgh.reply, and the archive's delay.  It never fails
+-- the send: the result is "stored", or "skipped", "missing" or "failed" and a cause.
+-- Cost: that of a send, and an INFO every 10 ms.
+function Copy.store(queue, send)
+    return outcome_of(CAUSES, pcall(attempt_copy, queue, send))
+end
+
+
+-- Runs any send to a standard queue in that way.  causes replaces CAUSES.
+function Copy.send(root, ref, send, causes)
+    return outcome_of(causes, pcall(attempt, root, ref, send))
 end

@@ -7,6 +7,8 @@
 #define NGX_QUEUES_CONF_PUSH_PREFIX_MAX  64
 
 
+static char *ngx_queues_conf_set_push_http(ngx_conf_t *cf, ngx_command_t *cmd,
+    void *conf);
 static char *ngx_queues_conf_push_host(ngx_conf_t *cf, ngx_array_t *hosts,
     ngx_str_t *value);
 static char *ngx_queues_conf_push_regex(ngx_conf_t *cf,
@@ -59,6 +61,13 @@ const ngx_command_t  ngx_queues_conf_push_commands[] = {
       0,
       NULL },
 
+    { ngx_string("queues_push_allow_http"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_1MORE,
+      ngx_queues_conf_set_push_http,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
     { ngx_string("queues_push_allow_localhost"),
       NGX_HTTP_MAIN_CONF|NGX_CONF_FLAG,
       ngx_conf_set_flag_slot,
@@ -101,6 +110,9 @@ ngx_queues_conf_create_push(ngx_conf_t *cf, ngx_queues_conf_push_t *push)
     if (ngx_array_init(&push->networks, cf->pool, 1,
                        sizeof(ngx_queues_base_network_t))
         != NGX_OK
+        || ngx_array_init(&push->http_networks, cf->pool, 1,
+                          sizeof(ngx_queues_base_network_t))
+           != NGX_OK
         || ngx_array_init(&push->hosts, cf->pool, 1, sizeof(ngx_str_t))
            != NGX_OK
         || ngx_array_init(&push->targets, cf->pool, 1,
@@ -131,11 +143,51 @@ ngx_queues_conf_init_push(ngx_queues_conf_push_t *push)
 
     push->rules.networks = push->networks.elts;
     push->rules.nnetworks = push->networks.nelts;
+    push->rules.http_networks = push->http_networks.elts;
+    push->rules.nhttp_networks = push->http_networks.nelts;
     push->rules.hosts = push->hosts.elts;
     push->rules.nhosts = push->hosts.nelts;
     push->rules.ports = push->ports.elts;
     push->rules.nports = push->ports.nelts;
     push->rules.localhost = push->localhost;
+}
+
+
+/* "public" is accepted if has_public is not NULL */
+
+static char *
+ngx_queues_conf_push_networks(ngx_conf_t *cf, ngx_array_t *networks,
+    ngx_uint_t *has_public)
+{
+    ngx_str_t                  *value;
+    ngx_uint_t                  i;
+    ngx_queues_base_network_t  *network;
+
+    value = cf->args->elts;
+
+    for (i = 1; i < cf->args->nelts; i++) {
+
+        if (has_public && ngx_queues_text_is(&value[i], "public")) {
+            *has_public = 1;
+            continue;
+        }
+
+        network = ngx_array_push(networks);
+        if (network == NULL) {
+            return NGX_CONF_ERROR;
+        }
+
+        if (ngx_queues_base_network_parse(&value[i], network) != NGX_OK) {
+            return ngx_queues_conf_invalid(cf,
+                               "invalid \"%V\" in \"%V\": write %san "
+                               "address or a network such as \"10.0.0.0/8\" or "
+                               "\"fd00::/8\", with no host bits set",
+                               &value[i], &value[0],
+                               has_public ? "\"public\", " : "");
+        }
+    }
+
+    return NGX_CONF_OK;
 }
 
 
@@ -145,30 +197,17 @@ ngx_queues_conf_set_push_address(ngx_conf_t *cf, ngx_command_t *cmd,
 {
     ngx_queues_conf_main_t *qmcf = conf;
 
-    ngx_str_t                  *value;
-    ngx_uint_t                  i;
-    ngx_queues_base_network_t  *network;
+    return ngx_queues_conf_push_networks(cf, &qmcf->push.networks, NULL);
+}
 
-    value = cf->args->elts;
 
-    for (i = 1; i < cf->args->nelts; i++) {
+static char *
+ngx_queues_conf_set_push_http(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
+{
+    ngx_queues_conf_main_t *qmcf = conf;
 
-        network = ngx_array_push(&qmcf->push.networks);
-        if (network == NULL) {
-            return NGX_CONF_ERROR;
-        }
-
-        if (ngx_queues_base_network_parse(&value[i], network) != NGX_OK) {
-            return ngx_queues_conf_invalid(cf,
-                               "invalid \"%V\" in "
-                               "\"queues_push_allow_address\": write an "
-                               "address or a network such as \"10.0.0.0/8\" or "
-                               "\"fd00::/8\", with no host bits set",
-                               &value[i]);
-        }
-    }
-
-    return NGX_CONF_OK;
+    return ngx_queues_conf_push_networks(cf, &qmcf->push.http_networks,
+                                         &qmcf->push.rules.http_public);
 }
 
 
@@ -369,6 +408,14 @@ ngx_queues_conf_set_push_prefix(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
                            "1 to %d letters, digits and hyphens, such as "
                            "\"EZGH\"; \"webhook\" is reserved",
                            &value[1], NGX_QUEUES_CONF_PUSH_PREFIX_MAX);
+    }
+
+    if (ngx_queues_text_is_nocase(&value[1], "svix")) {
+        ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+                           "\"queues_push_header_prefix %V\" makes Svix's "
+                           "libraries reject every delivery; to send their "
+                           "headers, use \"queues_signature svix svix\" and "
+                           "\"target.signature\" instead", &value[1]);
     }
 
     qmcf->push.header_prefix = value[1];

@@ -44,6 +44,7 @@ typedef struct {
     ngx_array_t                   networks;   /* of the directives, for */
     ngx_array_t                   hosts;      /* rules */
     ngx_array_t                   ports;
+    ngx_array_t                   http_networks;
     ngx_flag_t                    localhost;
 
     ngx_str_t                     trusted_certificate;

@@ -122,7 +122,9 @@ ngx_queues_conf_push_tls(ngx_conf_t *cf, ngx_queues_conf_push_t *push)
 
     level = NGX_LOG_WARN;
 
-    if (push->targets.nelts || push->localhost) {
+    if (push->targets.nelts || push->localhost
+        || ngx_queues_base_allows_http(&push->rules))
+    {
         effect = "push deliveries to HTTPS URLs will fail";
         push->on = 1;
 

@@ -1,5 +1,5 @@
 
-/* The signatures of webhook providers that queues_signature defines. */
+/* The webhook signatures that queues_signature defines. */
 
 #ifndef _NGX_QUEUES_CONF_SIGNATURE_H_INCLUDED_
 #define _NGX_QUEUES_CONF_SIGNATURE_H_INCLUDED_
@@ -27,6 +27,7 @@ struct ngx_queues_conf_signature_s {
     ngx_str_t                      header;       /* header=, as it is spelled */
     time_t                         tolerance;
     ngx_str_t                      verify_token; /* Meta's; may be empty */
+    ngx_flag_t                     is_secret_optional;   /* for sending */
 
     /* a worker's log: each cause of rejection has its own interval */
     time_t                         logged[NGX_QUEUES_BASE_VALID];
@@ -46,7 +47,8 @@ struct ngx_queues_conf_recipient_s {
 
 
 typedef struct {
-    ngx_queues_conf_signature_t   *signatures;
+    ngx_queues_conf_signature_t   *signatures;   /* those that verify */
+    ngx_queues_conf_signature_t   *sending;      /* those without secrets */
     ngx_queues_conf_recipient_t   *recipients;
     ngx_queues_base_proof_key_t   *keys;         /* the first makes proofs */
     ngx_uint_t                     nkeys;
@@ -56,11 +58,11 @@ typedef struct {
 /* NULL if the name is unknown. */
 
 static ngx_inline ngx_queues_conf_signature_t *
-ngx_queues_conf_signature(ngx_queues_conf_signing_t *signing, ngx_str_t *name)
+ngx_queues_conf_signature(ngx_queues_conf_signature_t *list, ngx_str_t *name)
 {
     ngx_queues_conf_signature_t  *s;
 
-    for (s = signing->signatures; s; s = s->next) {
+    for (s = list; s; s = s->next) {
         if (ngx_memn2cmp(s->name.data, name->data, s->name.len, name->len) == 0)
         {
             break;

@@ -52,7 +52,7 @@ typedef enum {
 } ngx_queues_stat_run_e;
 
 
-/* the outcomes of "copy=" */
+/* the outcomes of "copy=" and of delivery reports */
 typedef enum {
     NGX_QUEUES_STAT_COPY_STORED = 0,
     NGX_QUEUES_STAT_COPY_SKIPPED,
@@ -168,6 +168,7 @@ typedef struct {
     ngx_atomic_t                  rejected[NGX_QUEUES_STAT_NREJECTIONS];
     ngx_atomic_t                  runs[NGX_QUEUES_STAT_NRUN_OUTCOMES];
     ngx_atomic_t                  copies[NGX_QUEUES_STAT_NCOPY_OUTCOMES];
+    ngx_atomic_t                  reports[NGX_QUEUES_STAT_NCOPY_OUTCOMES];
     ngx_atomic_t                  replies[NGX_QUEUES_STAT_NREPLY_OUTCOMES];
     ngx_atomic_t                  backlog_packed[NGX_QUEUES_STAT_NPACKED_FORMS];
     ngx_atomic_t                  backlog_errors

@@ -71,6 +71,9 @@ const ngx_queues_api_family_t
         { ngx_string("queues_enqueue_copies_total"), ngx_string("counter"),
           ngx_string("Copies that queues_enqueue makes for an archive, by "
                      "outcome.") },
+    [NGX_QUEUES_API_REPORTS] =
+        { ngx_string("queues_push_reports_total"), ngx_string("counter"),
+          ngx_string("Reports of push deliveries, by outcome.") },
     [NGX_QUEUES_API_REPLIES] =
         { ngx_string("queues_replies_total"), ngx_string("counter"),
           ngx_string("Requests that asked for a reply, by outcome.") },

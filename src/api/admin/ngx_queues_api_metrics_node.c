@@ -296,6 +296,8 @@ ngx_queues_api_node_copies(ngx_queues_stat_counters_t *c,
     for (i = 0; i < NGX_QUEUES_STAT_NCOPY_OUTCOMES; i++) {
         ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_COPIES], "outcome",
                                     outcomes[i], c->copies[i]);
+        ngx_queues_api_node_labeled(&s[NGX_QUEUES_API_REPORTS], "outcome",
+                                    outcomes[i], c->reports[i]);
     }
 }
 

@@ -34,7 +34,16 @@ ngx_queues_api_verify_link(ngx_conf_t *cf, ngx_queues_conf_signing_t *signing,
     ngx_queues_api_set_header_t     *set;
     const ngx_queues_base_scheme_t  *scheme;
 
-    enqueue->signature = ngx_queues_conf_signature(signing, &enqueue->verify);
+    if (ngx_queues_conf_signature(signing->sending, &enqueue->verify)) {
+        return ngx_queues_conf_error(cf,
+                      "invalid \"queues_enqueue %V\": \"verify=%V\" names a "
+                      "signature that is only for sending; add "
+                      "\"secret_file=\" to its \"queues_signature\"",
+                      &enqueue->address.path, &enqueue->verify);
+    }
+
+    enqueue->signature = ngx_queues_conf_signature(signing->signatures,
+                                                   &enqueue->verify);
 
     if (enqueue->signature == NULL) {
         return ngx_queues_conf_error(cf,

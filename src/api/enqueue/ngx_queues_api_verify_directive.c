@@ -18,7 +18,7 @@
 /* a reader without a field takes this for its first member */
 typedef struct {
     ngx_queues_conf_signature_t  signature;
-    ngx_flag_t                   base64_key;
+    ngx_str_t                    time_header;   /* as it is spelled */
     ngx_flag_t                   encoding;      /* indexes of the words */
     ngx_flag_t                   time_unit;
 } ngx_queues_api_signature_directive_t;
@@ -66,18 +66,31 @@ ngx_queues_api_signature_lines(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
 
 static const char *
+ngx_queues_api_signature_key(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    ngx_str_t *value, void *conf)
+{
+    ngx_queues_conf_signature_t *signature = conf;
+
+    if (ngx_queues_text_is(value, "base64")) {
+        signature->signer.scheme.flags |= NGX_QUEUES_BASE_SCHEME_BASE64_KEY;
+        return NULL;
+    }
+
+    signature->signer.scheme.flags &= ~NGX_QUEUES_BASE_SCHEME_BASE64_KEY;
+
+    return ngx_queues_text_is(value, "text") ? NULL : "specify text or base64";
+}
+
+
+static const char *
 ngx_queues_api_signature_secrets(ngx_conf_t *cf,
     const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
-    ngx_queues_api_signature_directive_t *given = conf;
-    ngx_queues_base_signer_t *signer = &given->signature.signer;
+    ngx_queues_conf_signature_t *signature = conf;
+    ngx_queues_base_signer_t *signer = &signature->signer;
 
     ngx_uint_t   i;
     const char  *rule;
-
-    if (given->base64_key) {
-        signer->scheme.flags |= NGX_QUEUES_BASE_SCHEME_BASE64_KEY;
-    }
 
     rule = ngx_queues_api_signature_lines(cf, param, value, signer->secrets,
                                           NGX_QUEUES_BASE_SCHEME_SECRETS,
@@ -89,7 +102,8 @@ ngx_queues_api_signature_secrets(ngx_conf_t *cf,
         {
             rule = (signer->scheme.flags & NGX_QUEUES_BASE_SCHEME_BASE64_KEY)
                    ? "each secret must be up to 256 bytes in base64, after "
-                     "an optional \"whsec_\""
+                     "an optional \"whsec_\"; if its text is the key, specify "
+                     "\"key=text\""
                    : "a secret must have no control characters";
         }
     }
@@ -222,8 +236,11 @@ static const char *
 ngx_queues_api_signature_time_header(ngx_conf_t *cf,
     const ngx_queues_param_t *param, ngx_str_t *value, void *conf)
 {
-    ngx_queues_conf_signature_t *signature = conf;
+    ngx_queues_api_signature_directive_t *given = conf;
+    ngx_queues_conf_signature_t *signature = &given->signature;
     ngx_queues_base_scheme_t *scheme = &signature->signer.scheme;
+
+    given->time_header = *value;
 
     if (scheme->format.has_time) {
         return "\"format=\" already has {time}";
@@ -292,13 +309,13 @@ ngx_queues_api_signature_format(ngx_conf_t *cf, const ngx_queues_param_t *param,
 /* read in this order, because a parameter may depend on earlier ones */
 
 static const ngx_queues_param_t  ngx_queues_api_signature_params[] = {
-    { "key", ngx_queues_param_word, ngx_queues_api_signature_field(base64_key),
-      .words = (const char *const []) { "text", "base64", NULL },
-      .only = NGX_QUEUES_BASE_SCHEME_CUSTOM,
-      .except = NGX_QUEUES_BASE_SCHEME_PUBLIC },
+    { "key", ngx_queues_api_signature_key,
+      .only = NGX_QUEUES_BASE_SCHEME_SENDS },
+    { "secret_file", ngx_queues_api_signature_secrets,
+      .only = NGX_QUEUES_BASE_SCHEME_SENDS },
     { "secret_file", ngx_queues_api_signature_secrets,
       .flags = NGX_QUEUES_PARAM_REQUIRED,
-      .except = NGX_QUEUES_BASE_SCHEME_PUBLIC },
+      .except = NGX_QUEUES_BASE_SCHEME_PUBLIC|NGX_QUEUES_BASE_SCHEME_SENDS },
     { "key_file", ngx_queues_api_signature_keys,
       .flags = NGX_QUEUES_PARAM_REQUIRED,
       .only = NGX_QUEUES_BASE_SCHEME_PUBLIC },
@@ -381,6 +398,31 @@ ngx_queues_api_signature_check_time(ngx_queues_api_signature_directive_t *given)
 }
 
 
+/* A signature that is only sent has one set of headers, as they are spelled. */
+
+static void
+ngx_queues_api_signature_for_sending(
+    ngx_queues_api_signature_directive_t *given)
+{
+    ngx_queues_base_scheme_t *scheme = &given->signature.signer.scheme;
+
+    if (scheme->flags & NGX_QUEUES_BASE_SCHEME_CUSTOM) {
+        scheme->headers[NGX_QUEUES_BASE_SIGNATURE_HEADER] =
+            given->signature.header;
+        scheme->headers[NGX_QUEUES_BASE_TIMESTAMP_HEADER] = given->time_header;
+
+    } else if (ngx_strcmp(scheme->name, "svix") == 0) {
+        ngx_memcpy(scheme->headers, scheme->alias->headers,
+                   sizeof(scheme->headers));
+
+        /* a subscription's signing secrets are stored decoded */
+
+        given->signature.is_secret_optional =
+            (scheme->flags & NGX_QUEUES_BASE_SCHEME_BASE64_KEY) != 0;
+    }
+}
+
+
 char *
 ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
@@ -388,7 +430,7 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     ngx_str_t                             *args;
     ngx_queues_conf_signing_t             *signing;
-    ngx_queues_conf_signature_t           *signature;
+    ngx_queues_conf_signature_t           *signature, **list;
     const ngx_queues_base_scheme_t        *scheme;
     ngx_queues_api_signature_directive_t  *given;
 
@@ -402,7 +444,9 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
                         "a name has 1 to 64 letters, digits, \"_\" or \"-\"");
     }
 
-    if (ngx_queues_conf_signature(signing, &args[1])) {
+    if (ngx_queues_conf_signature(signing->signatures, &args[1])
+        || ngx_queues_conf_signature(signing->sending, &args[1]))
+    {
         return "is duplicate: give each signature its own name";
     }
 
@@ -426,9 +470,6 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     signature->name = args[1];
     signature->signer.scheme = *scheme;
 
-    signature->next = signing->signatures;
-    signing->signatures = signature;
-
     if (ngx_queues_params_read(cf, 3, ngx_queues_api_signature_params,
                                scheme->flags|NGX_QUEUES_API_VARIANT, given)
         != NGX_CONF_OK)
@@ -441,6 +482,24 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         | (given->encoding == 2 ? NGX_QUEUES_BASE_SCHEME_BASE64URL : 0)
         | (given->time_unit == 1 ? NGX_QUEUES_BASE_SCHEME_MSEC : 0)
         | (given->time_unit == 2 ? NGX_QUEUES_BASE_SCHEME_RFC3339 : 0);
+
+    list = &signing->signatures;
+
+    if (signature->signer.nsecrets + signature->signer.nkeys == 0) {
+        if (signature->tolerance
+            || (signature->signer.scheme.flags
+                & (NGX_QUEUES_BASE_SCHEME_URL|NGX_QUEUES_BASE_SCHEME_METHOD)))
+        {
+            return "has no \"secret_file=\", so it is only for sending, and "
+                   "cannot have {url}, {method} or \"tolerance=\"";
+        }
+
+        ngx_queues_api_signature_for_sending(given);
+        list = &signing->sending;
+    }
+
+    signature->next = *list;
+    *list = signature;
 
     return ngx_queues_api_signature_check_time(given);
 }

@@ -194,6 +194,8 @@ static const ngx_queues_api_import_rule_t  ngx_queues_api_import_rules[] = {
       .rule = "must be 1 to 64 letters, digits, \"_\" or \"-\"" },
     { ngx_string(NGX_QUEUES_BASE_SCHEDULED_FOR), ngx_queues_api_import_is_time,
       .rule = "must be a time in UTC, such as 2026-10-13T09:00:00Z" },
+    { ngx_string(NGX_QUEUES_BASE_REPORT), ngx_queues_api_import_is_name,
+      .rule = "must be the id of a subscription" },
     { .rule = NULL }
 };
 

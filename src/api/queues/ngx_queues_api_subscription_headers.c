@@ -1,15 +1,25 @@
 
 /*
- * Validation of "target.headers" and of a reply's headers.  No error quotes a
- * value, or an invalid name, which may be a whole header line.
+ * Validation of "target.headers", "target.attributeHeaders" and a reply's
+ * headers.  No error quotes a value, or an invalid name, which may be a whole
+ * header line.
  */
 
 #include "ngx_queues_api_subscriptions.h"
+#include "ngx_queues_api_messages.h"
 #include "../core/ngx_queues_api_site.h"
+#include "../../base/message/ngx_queues_base_lines.h"
 #include "../../base/message/ngx_queues_base_reply.h"
 
 
 #define NGX_QUEUES_API_HEADERS_MAX  16
+
+
+typedef enum {
+    NGX_QUEUES_API_CUSTOM_HEADERS = 0,
+    NGX_QUEUES_API_ATTRIBUTE_HEADERS,
+    NGX_QUEUES_API_REPLY_HEADERS
+} ngx_queues_api_headers_e;
 
 
 /* in addition to ngx_queues_api_connection_headers */
@@ -25,40 +35,6 @@ static const ngx_str_t  ngx_queues_api_reserved_headers[] = {
 };
 
 
-/* FastCGI and uwsgi applications cannot tell "_" from "-" */
-
-static ngx_uint_t
-ngx_queues_api_header_same(const ngx_str_t *one, const ngx_str_t *two)
-{
-    size_t  i;
-
-    if (one->len != two->len) {
-        return 0;
-    }
-
-    for (i = 0; i < one->len; i++) {
-        if ((one->data[i] == '_' ? '-' : ngx_tolower(one->data[i]))
-            != (two->data[i] == '_' ? '-' : ngx_tolower(two->data[i])))
-        {
-            return 0;
-        }
-    }
-
-    return 1;
-}
-
-
-static ngx_uint_t
-ngx_queues_api_header_listed(ngx_str_t *name, const ngx_str_t *list)
-{
-    while (list->len && !ngx_queues_api_header_same(name, list)) {
-        list++;
-    }
-
-    return list->len != 0;
-}
-
-
 /* not with "_", which would add a header instead of replacing one */
 
 static ngx_uint_t
@@ -70,20 +46,20 @@ ngx_queues_api_header_needs_raw(ngx_str_t *name)
 
 
 static ngx_uint_t
-ngx_queues_api_header_reserved(ngx_str_t *name, ngx_str_t *prefix)
+ngx_queues_api_header_reserved(ngx_str_t *name, ngx_str_t *prefix,
+    ngx_uint_t is_attribute)
 {
-    ngx_str_t  head = { ngx_min(name->len, prefix->len), name->data };
-    ngx_str_t  tail = { name->len - head.len, name->data + head.len };
+    if (is_attribute
+        && ngx_queues_base_header_same(name, &ngx_queues_base_webhook_id))
+    {
+        return 0;
+    }
 
-    static const ngx_str_t  suffixes[] = {
-        ngx_string("-signature"), ngx_string("-delivery-id"), ngx_null_string
-    };
-
-    return ngx_queues_api_header_listed(name, ngx_queues_api_connection_headers)
-           || ngx_queues_api_header_listed(name,
-                                           ngx_queues_api_reserved_headers)
-           || (ngx_queues_api_header_same(&head, prefix)
-               && ngx_queues_api_header_listed(&tail, suffixes));
+    return ngx_queues_base_header_listed(name,
+                                         ngx_queues_api_connection_headers)
+           || ngx_queues_base_header_listed(name,
+                                            ngx_queues_api_reserved_headers)
+           || ngx_queues_base_header_prefixed(name, prefix, is_attribute);
 }
 
 
@@ -91,14 +67,17 @@ ngx_queues_api_header_reserved(ngx_str_t *name, ngx_str_t *prefix)
 
 static ngx_int_t
 ngx_queues_api_header_append(ngx_queues_api_input_t *header, ngx_str_t *lines,
-    ngx_str_t *names, ngx_uint_t index, ngx_uint_t is_reply)
+    ngx_str_t *names, ngx_uint_t index, ngx_queues_api_headers_e kind)
 {
     u_char      *p, *last;
     ngx_str_t   *name, *raw;
-    ngx_uint_t   i;
+    ngx_uint_t   i, is_reply, is_attribute;
 
     name = &names[index];
     raw = &header->value.raw;
+
+    is_reply = (kind == NGX_QUEUES_API_REPLY_HEADERS);
+    is_attribute = (kind == NGX_QUEUES_API_ATTRIBUTE_HEADERS);
 
     if (is_reply && !ngx_queues_base_reply_allows(name)) {
         return ngx_queues_api_reject(header, "is reserved for nginx; remove it");
@@ -106,20 +85,27 @@ ngx_queues_api_header_append(ngx_queues_api_input_t *header, ngx_str_t *lines,
 
     if (!is_reply && !ngx_queues_api_header_needs_raw(name)
         && ngx_queues_api_header_reserved(name,
-                                       &header->api->qmcf->push.header_prefix))
+                                       &header->api->qmcf->push.header_prefix,
+                                       is_attribute))
     {
         return ngx_queues_api_reject(header,
                                      "is reserved for the delivery; remove it");
     }
 
     for (i = 0; i < index; i++) {
-        if (ngx_queues_api_header_same(name, &names[i])) {
+        if (ngx_queues_base_header_same(name, &names[i])) {
             return ngx_queues_api_reject(header, "must be given only once");
         }
     }
 
     if (header->value.type != NGX_QUEUES_BASE_JSON_STRING || raw->len == 0) {
         return ngx_queues_api_reject(header, "must be a non-empty string");
+    }
+
+    if (is_attribute && ngx_queues_api_attribute_error(raw, &header->value)) {
+        return ngx_queues_api_reject(header, "must be an attribute name: 1 to "
+                                     "128 letters, digits, \"_\", \".\" and "
+                                     "\"-\", not starting with \"ezgh.\"");
     }
 
     p = ngx_cpymem(name->data + name->len, ": ", 2);
@@ -140,7 +126,7 @@ ngx_queues_api_header_append(ngx_queues_api_input_t *header, ngx_str_t *lines,
 
 static ngx_int_t
 ngx_queues_api_header_lines(ngx_queues_api_input_t *in, ngx_str_t *lines,
-    ngx_uint_t is_reply)
+    ngx_queues_api_headers_e kind)
 {
     ngx_str_t                    *wiped, key;
     ngx_str_t                     names[NGX_QUEUES_API_HEADERS_MAX];
@@ -189,14 +175,16 @@ ngx_queues_api_header_lines(ngx_queues_api_input_t *in, ngx_str_t *lines,
 
         field.name = names[n];
 
-        if (ngx_queues_api_header_append(&header, lines, names, n, is_reply)
+        if (ngx_queues_api_header_append(&header, lines, names, n, kind)
             != NGX_OK)
         {
             return NGX_ERROR;
         }
     }
 
-    if (lines->len > NGX_QUEUES_STORE_HEADERS_MAX) {
+    if (lines->len > NGX_QUEUES_STORE_HEADERS_MAX
+        && kind != NGX_QUEUES_API_ATTRIBUTE_HEADERS)
+    {
         return ngx_queues_api_reject(in,
                                "must have at most 4,096 bytes as header lines");
     }
@@ -208,14 +196,25 @@ ngx_queues_api_header_lines(ngx_queues_api_input_t *in, ngx_str_t *lines,
 ngx_int_t
 ngx_queues_api_read_headers(ngx_queues_api_input_t *in, void *member)
 {
-    return ngx_queues_api_header_lines(in, member, 0);
+    return ngx_queues_api_header_lines(in, member,
+                                       NGX_QUEUES_API_CUSTOM_HEADERS);
+}
+
+
+ngx_int_t
+ngx_queues_api_read_attribute_headers(ngx_queues_api_input_t *in, void *member)
+{
+    return ngx_queues_api_setting_absent(in, member)
+           ? NGX_OK : ngx_queues_api_header_lines(in, member,
+                                             NGX_QUEUES_API_ATTRIBUTE_HEADERS);
 }
 
 
 ngx_int_t
 ngx_queues_api_read_reply_headers(ngx_queues_api_input_t *in, void *member)
 {
-    return ngx_queues_api_header_lines(in, member, 1);
+    return ngx_queues_api_header_lines(in, member,
+                                       NGX_QUEUES_API_REPLY_HEADERS);
 }
 
 

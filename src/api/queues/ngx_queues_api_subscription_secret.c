@@ -6,24 +6,43 @@
 
 
 ngx_int_t
+ngx_queues_api_read_wiped(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_str_t *text = member;
+
+    ngx_str_t  *wiped;
+
+    if (in->value.type != NGX_QUEUES_BASE_JSON_STRING
+        || in->value.raw.len == 0)
+    {
+        return ngx_queues_api_reject(in, "must be a non-empty string");
+    }
+
+    text->data = ngx_pnalloc(in->api->op->request->pool, in->value.raw.len);
+    wiped = ngx_queues_http_secret(in->api->op->request);
+
+    if (text->data == NULL || wiped == NULL) {
+        return ngx_queues_api_no_memory(in->api);
+    }
+
+    *wiped = (ngx_str_t) { in->value.raw.len, text->data };
+
+    text->len = ngx_queues_base_json_decode(text->data, &in->value.raw)
+                - text->data;
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
 ngx_queues_api_read_signing_secret(ngx_queues_api_input_t *in, void *member)
 {
     ngx_str_t *key = member;
 
-    ngx_str_t  *wiped;
-
     if (in->value.type == NGX_QUEUES_BASE_JSON_STRING && in->value.raw.len) {
-        key->data = ngx_pnalloc(in->api->op->request->pool, in->value.raw.len);
-        wiped = ngx_queues_http_secret(in->api->op->request);
-
-        if (key->data == NULL || wiped == NULL) {
-            return ngx_queues_api_no_memory(in->api);
+        if (ngx_queues_api_read_wiped(in, key) != NGX_OK) {
+            return NGX_ERROR;
         }
-
-        *wiped = (ngx_str_t) { in->value.raw.len, key->data };
-
-        key->len = ngx_queues_base_json_decode(key->data, &in->value.raw)
-                   - key->data;
 
         if (ngx_queues_base_secret_parse(key) == NGX_OK) {
             return NGX_OK;

@@ -159,6 +159,11 @@ static const ngx_queues_api_field_t  ngx_queues_api_target_fields[] = {
                                 .flags = NGX_QUEUES_API_ALWAYS),
     ngx_queues_api_target_field("format", target_format, stored.body_format),
     ngx_queues_api_target_field("headers", headers, lines),
+    ngx_queues_api_target_field("attributeHeaders", attribute_headers,
+                                stored.attribute_headers,
+                                .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_target_field("signature", signature, stored.signature,
+                                .flags = NGX_QUEUES_API_ALWAYS),
     ngx_queues_api_target_field("timeoutSeconds", integer, stored.timeout,
                                 .min = 1, .max = NGX_QUEUES_API_TIMEOUT_MAX),
     ngx_queues_api_null_field
@@ -176,6 +181,9 @@ static const ngx_queues_api_field_t  ngx_queues_api_target_fields[] = {
     ngx_queues_api_target_field("retryPolicy", retry_policy, stored.retry,    \
                                 .flags = NGX_QUEUES_API_ALWAYS),              \
     ngx_queues_api_target_field("rateLimit", rate_limit, stored.rate,         \
+                                .flags = NGX_QUEUES_API_ALWAYS),              \
+    ngx_queues_api_target_field("reportQueueId", report_queue,                \
+                                stored.report_queue,                          \
                                 .flags = NGX_QUEUES_API_ALWAYS)
 
 static const ngx_queues_api_field_t  ngx_queues_api_subscribe_fields[] = {
@@ -260,7 +268,9 @@ ngx_queues_api_subscription_new(ngx_queues_api_t *api,
     if (ngx_queues_api_headers_check_format(api, &target->stored,
                                             &target->lines)
         != NGX_OK
-        || ngx_queues_api_target_required(api, target) != NGX_OK)
+        || ngx_queues_api_target_required(api, target) != NGX_OK
+        || ngx_queues_api_raw_settings_check(api, &target->stored, NULL)
+           != NGX_OK)
     {
         return NGX_ERROR;
     }
@@ -380,6 +390,12 @@ ngx_queues_api_target_update(ngx_queues_api_t *api,
     if (ngx_queues_api_target_check_batch(api, &updated) != NGX_OK
         || ngx_queues_api_headers_check_format(api, &updated, &target->lines)
            != NGX_OK
+        || ngx_queues_api_raw_settings_check(api, &target->stored,
+                                             &current->target)
+           != NGX_OK
+        || ngx_queues_api_report_queue_check(api, &target->stored,
+                                             &current->queue_uuid)
+           != NGX_OK
         || ngx_queues_api_target_check_unwrap(api, &updated,
                                               &current->queue_name)
            != NGX_OK)
@@ -398,7 +414,11 @@ ngx_queues_api_target_update(ngx_queues_api_t *api,
     if (ngx_queues_store_headers_encrypt(&api->qmcf->push, &api->root,
                                          &current->id, &updated,
                                          &target->lines, api->op->pool)
-        != NGX_OK)
+        != NGX_OK
+        || ngx_queues_store_signature_encrypt(&api->qmcf->push, &api->root,
+                                              &current->id, &target->stored,
+                                              &target->secret, api->op->pool)
+           != NGX_OK)
     {
         return ngx_queues_api_no_memory(api);
     }
@@ -444,6 +464,7 @@ ngx_queues_api_target_write(ngx_queues_json_t *out,
         ngx_queues_json_end_array(out);
     }
 
+    ngx_queues_api_raw_settings_write(out, target);
     ngx_queues_json_end_object(out);
 }
 
@@ -452,6 +473,8 @@ void
 ngx_queues_api_subscription_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     ngx_queues_store_subscription_t *s)
 {
+    ngx_str_t  report_queue = ngx_queues_api_report_queue_id(&s->target);
+
     ngx_queues_json_string(out, "subscriptionId", &s->uuid);
     ngx_queues_json_format(out, "subscription", "qsb_%V", &s->id);
     ngx_queues_json_string(out, "queueId", &s->queue_uuid);
@@ -467,6 +490,11 @@ ngx_queues_api_subscription_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     ngx_queues_json_int(out, "batchSize", s->target.batch);
     ngx_queues_json_int(out, "maxConcurrency", s->target.concurrency);
     ngx_queues_api_policies_write(out, &s->target);
+
+    if (report_queue.len) {
+        ngx_queues_json_string(out, "reportQueueId", &report_queue);
+    }
+
     ngx_queues_json_cstring(out, "state", s->paused ? "paused" : "active");
     ngx_queues_api_status_write(out, "status", s);
     ngx_queues_json_time(out, "createdAt", s->created);

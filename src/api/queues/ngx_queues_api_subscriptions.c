@@ -1,6 +1,5 @@
 
 #include "ngx_queues_api_subscriptions.h"
-#include "../../base/crypto/ngx_queues_base_wipe.h"
 
 
 #define NGX_QUEUES_API_SUBSCRIPTION  "/v1/organizations/{org}/projects"       \
@@ -10,8 +9,8 @@
 
 
 typedef struct {
+    ngx_queues_api_target_t           target;    /* must be first */
     ngx_queues_store_subscribe_t      args;
-    ngx_queues_api_target_t           target;
     ngx_queues_api_secret_t           secret;
     u_char                            id[NGX_QUEUES_BASE_SHORT_LEN];
     u_char                            uuid[NGX_QUEUES_BASE_UUID_LEN];
@@ -94,10 +93,17 @@ ngx_queues_api_subscribe_try(ngx_queues_api_t *api)
     }
 
     args->secret = subscribe->secret.sealed;
+    args->target = subscribe->target.stored;
 
     rc = ngx_queues_store_headers_encrypt(&api->qmcf->push, &api->root,
                                       &args->id, &args->target,
                                       &subscribe->target.lines, api->op->pool);
+    if (rc == NGX_OK) {
+        rc = ngx_queues_store_signature_encrypt(&api->qmcf->push, &api->root,
+                                     &args->id, &args->target,
+                                     &subscribe->target.secret, api->op->pool);
+    }
+
     if (rc == NGX_OK) {
         rc = ngx_queues_store_subscription_create(&api->root, args,
                                             ngx_queues_api_subscribe_done, api);
@@ -124,20 +130,39 @@ ngx_queues_api_subscribe_check(ngx_queues_api_t *api,
     }
 
     if (ngx_queues_api_target_allowed(api, &subscribe->target, &queue->name)
-        == NGX_OK)
+        == NGX_OK
+        && ngx_queues_api_report_queue_check(api, &subscribe->target.stored,
+                                             &queue->uuid)
+           == NGX_OK)
     {
         ngx_queues_api_subscribe_try(api);
     }
 }
 
 
-/* locations are granted by queue name, and the request may have an id */
+/* the check of a location needs the queue's name, and that of reports its id */
 
 static void
 ngx_queues_api_subscribe_lookup(ngx_queues_api_t *api)
 {
+    ngx_queues_api_target_t *target = api->data;
+
+    if (target->kind != NGX_QUEUES_API_KIND_LOCATION
+        && target->report_queue.len == 0)
+    {
+        ngx_queues_api_subscribe_try(api);
+        return;
+    }
+
     ngx_queues_api_invoke_any(api, ngx_queues_store_queue_get, &api->ref,
                               ngx_queues_api_subscribe_check);
+}
+
+
+static void
+ngx_queues_api_subscribe_permitted(ngx_queues_api_t *api)
+{
+    ngx_queues_api_with_report_queue(api, ngx_queues_api_subscribe_lookup);
 }
 
 
@@ -154,7 +179,8 @@ ngx_queues_api_subscribe(ngx_queues_api_t *api)
            != NGX_OK
         || ngx_queues_api_subscription_new(api, &subscribe->target) != NGX_OK
         || (subscribe->args.idempotency
-            && (subscribe->target.lines.len || subscribe->target.key.len)
+            && (subscribe->target.lines.len || subscribe->target.key.len
+                || subscribe->target.secret.len)
             && ngx_queues_api_headers_conceal(api, subscribe->args.idempotency)
                != NGX_OK))
     {
@@ -165,13 +191,10 @@ ngx_queues_api_subscribe(ngx_queues_api_t *api)
     subscribe->args.id = (ngx_str_t) { sizeof(subscribe->id), subscribe->id };
     subscribe->args.uuid.len = sizeof(subscribe->uuid);
     subscribe->args.uuid.data = subscribe->uuid;
-    subscribe->args.target = subscribe->target.stored;
     subscribe->args.paused = subscribe->target.paused;
 
     ngx_queues_api_with_other(api, &api->ref,
-                         subscribe->target.kind == NGX_QUEUES_API_KIND_LOCATION
-                         ? ngx_queues_api_subscribe_lookup
-                         : ngx_queues_api_subscribe_try);
+                              ngx_queues_api_subscribe_permitted);
 }
 
 
@@ -236,6 +259,14 @@ ngx_queues_api_subscription_save(ngx_queues_api_t *api,
 
 
 static void
+ngx_queues_api_subscription_load(ngx_queues_api_t *api)
+{
+    ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
+                          ngx_queues_api_subscription_save);
+}
+
+
+static void
 ngx_queues_api_subscription_update(ngx_queues_api_t *api)
 {
     ngx_queues_api_target_t  *target;
@@ -248,8 +279,7 @@ ngx_queues_api_subscription_update(ngx_queues_api_t *api)
         return;
     }
 
-    ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
-                          ngx_queues_api_subscription_save);
+    ngx_queues_api_with_report_queue(api, ngx_queues_api_subscription_load);
 }
 
 
@@ -303,43 +333,6 @@ ngx_queues_api_rotate_done(void *data, ngx_queues_store_result_t *result)
 }
 
 
-/*
- * Encrypts the headers with the current key, so that a rotated subscription
- * needs no older one.  Headers that no key decrypts stay as they are.
- */
-
-static ngx_int_t
-ngx_queues_api_rotate_headers(ngx_queues_api_t *api,
-    ngx_queues_store_subscription_t *subscription)
-{
-    ngx_int_t                   rc;
-    ngx_str_t                   lines;
-    ngx_queues_store_target_t  *target;
-
-    target = &subscription->target;
-
-    lines.data = ngx_pnalloc(api->op->pool, target->headers.len);
-    if (lines.data == NULL) {
-        return NGX_ERROR;
-    }
-
-    if (ngx_queues_store_headers_decrypt(&api->qmcf->push, &api->root,
-                                         &subscription->id, target, &lines)
-        != NGX_OK)
-    {
-        return NGX_OK;
-    }
-
-    rc = ngx_queues_store_headers_encrypt(&api->qmcf->push, &api->root,
-                                          &subscription->id, target, &lines,
-                                          api->op->pool);
-
-    ngx_queues_base_wipe(lines.data, lines.len);
-
-    return rc;
-}
-
-
 static void
 ngx_queues_api_rotate_write(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
@@ -351,16 +344,20 @@ ngx_queues_api_rotate_write(ngx_queues_api_t *api,
     ngx_int_t                              rc;
     ngx_queues_store_subscription_edit_t   edit = { .ref = api->sub };
 
-    if (current->target.headers.len) {
-        edit.old_headers = current->target.headers;
+    edit.old_headers = current->target.headers;
+    edit.old_signature = current->target.signature;
 
-        if (ngx_queues_api_rotate_headers(api, current) != NGX_OK) {
-            ngx_queues_api_no_memory(api);
-            return;
-        }
-
-        edit.new_headers = current->target.headers;
+    if (ngx_queues_store_target_reencrypt(&api->qmcf->push, &api->root,
+                                          &current->id, &current->target,
+                                          api->op->pool)
+        != NGX_OK)
+    {
+        ngx_queues_api_no_memory(api);
+        return;
     }
+
+    edit.new_headers = current->target.headers;
+    edit.new_signature = current->target.signature;
 
     /* the short id stands in both ways to write a subscription */
 
@@ -373,16 +370,13 @@ ngx_queues_api_rotate_write(ngx_queues_api_t *api,
         return;
     }
 
+    edit.secret = secret->sealed;
+
     if (rotation->key.len
         && ngx_queues_api_secret_is_current(api, current, secret))
     {
-        ngx_queues_api_subscription_note(api, current);
-        ngx_queues_api_secret_answer(api, NGX_HTTP_OK, current, secret);
-        ngx_queues_api_secret_wipe(secret);
-        return;
+        ngx_str_set(&edit.secret, "=");
     }
-
-    edit.secret = secret->sealed;
 
     rc = ngx_queues_store_subscription_rotate(&api->root, &edit,
                                               ngx_queues_api_rotate_done, api);

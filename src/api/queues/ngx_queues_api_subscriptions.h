@@ -46,6 +46,8 @@ typedef struct {
     ngx_queues_api_target_kind_e   kind;
     ngx_str_t                      lines;   /* headers; no data: not given */
     ngx_str_t                      key;     /* of signingSecret, or empty */
+    ngx_str_t                      secret;  /* of the signature, or empty */
+    ngx_str_t                      report_queue;   /* as given, or empty */
     ngx_uint_t                     paused;
 
     /* only while the body is read */
@@ -93,7 +95,47 @@ ngx_int_t ngx_queues_api_read_retry_policy(ngx_queues_api_input_t *in,
 ngx_int_t ngx_queues_api_read_rate_limit(ngx_queues_api_input_t *in,
     void *member);
 
-/* Writes each of these two, if the subscription has it. */
+/*
+ * The field types of "target.attributeHeaders", "target.signature" and
+ * "reportQueueId" are like them.
+ */
+ngx_int_t ngx_queues_api_read_attribute_headers(ngx_queues_api_input_t *in,
+    void *member);
+ngx_int_t ngx_queues_api_read_signature(ngx_queues_api_input_t *in,
+    void *member);
+ngx_int_t ngx_queues_api_read_report_queue(ngx_queues_api_input_t *in,
+    void *member);
+
+/* Whether such a field is missing or null.  For null, it sets the member. */
+ngx_uint_t ngx_queues_api_setting_absent(ngx_queues_api_input_t *in,
+    ngx_str_t *stored);
+
+/* The field type of a string that is wiped with the request. */
+ngx_int_t ngx_queues_api_read_wiped(ngx_queues_api_input_t *in, void *member);
+
+/*
+ * Looks up and authorizes the report queue, if one is given, and then calls
+ * next.  api->data begins with the ngx_queues_api_target_t.
+ */
+void ngx_queues_api_with_report_queue(ngx_queues_api_t *api,
+    ngx_queues_api_start_pt next);
+
+/* Checks that the report queue is not the queue with this UUID. */
+ngx_int_t ngx_queues_api_report_queue_check(ngx_queues_api_t *api,
+    ngx_queues_store_target_t *target, ngx_str_t *uuid);
+
+/* Its UUID; empty if there is none. */
+ngx_str_t ngx_queues_api_report_queue_id(ngx_queues_store_target_t *target);
+
+/* Checks that only the format "raw" has them.  current is NULL in a create. */
+ngx_int_t ngx_queues_api_raw_settings_check(ngx_queues_api_t *api,
+    ngx_queues_store_target_t *given, ngx_queues_store_target_t *current);
+
+/* Writes those that are members of "target". */
+void ngx_queues_api_raw_settings_write(ngx_queues_json_t *out,
+    ngx_queues_store_target_t *target);
+
+/* Writes "retryPolicy" and "rateLimit", if the subscription has them. */
 void ngx_queues_api_policies_write(ngx_queues_json_t *out,
     ngx_queues_store_target_t *target);
 
@@ -101,7 +143,7 @@ void ngx_queues_api_policies_write(ngx_queues_json_t *out,
 ngx_int_t ngx_queues_api_target_allowed(ngx_queues_api_t *api,
     ngx_queues_api_target_t *target, ngx_str_t *queue);
 
-/* Checks an update against the current settings and encrypts its headers. */
+/* Checks an update against the current settings and encrypts its secrets. */
 ngx_int_t ngx_queues_api_target_update(ngx_queues_api_t *api,
     ngx_queues_api_target_t *target, ngx_queues_store_subscription_t *current);
 

@@ -37,7 +37,7 @@ ngx_queues_base_renew_time(const ngx_queues_base_scheme_t *scheme, uint64_t now,
 static ngx_uint_t
 ngx_queues_base_renew_has(ngx_str_t *text, const char *characters)
 {
-    for ( /* void */ ; *characters; characters++) {
+    for ( /* void */ ; text->len && *characters; characters++) {
         if (memchr(text->data, *characters, text->len)) {
             return 1;
         }
@@ -56,7 +56,7 @@ ngx_queues_base_renew_hex(ngx_queues_base_mac_t *mac, ngx_str_t *sent,
     text->len = ngx_queues_base_hex_print(text->data, mac->data, mac->len)
                 - text->data;
 
-    if (sent->len && ngx_queues_base_renew_has(sent, "ABCDEF")) {
+    if (ngx_queues_base_renew_has(sent, "ABCDEF")) {
         for (i = 0; i < text->len; i++) {
             text->data[i] = ngx_toupper(text->data[i]);
         }
@@ -73,7 +73,7 @@ ngx_queues_base_renew_base64(ngx_queues_base_mac_t *mac, ngx_str_t *sent,
 
     text->len = EVP_EncodeBlock(text->data, mac->data, (int) mac->len);
 
-    if (sent->len == 0) {
+    if (sent->len == 0 && !is_url) {
         return;
     }
 

@@ -47,6 +47,7 @@
 #define NGX_QUEUES_BASE_SCHEME_ZOOM        0x4000
 #define NGX_QUEUES_BASE_SCHEME_BASE64URL   0x8000  /* in addition to BASE64 */
 #define NGX_QUEUES_BASE_SCHEME_RFC3339     0x10000 /* the timestamp's form */
+#define NGX_QUEUES_BASE_SCHEME_SENDS       0x20000 /* may be used for sending */
 
 
 typedef enum {

@@ -9,7 +9,7 @@
     { .name = (scheme_name),                                                  \
       .flags = NGX_QUEUES_BASE_SCHEME_TIMESTAMP|NGX_QUEUES_BASE_SCHEME_BASE64 \
                |NGX_QUEUES_BASE_SCHEME_BASE64_KEY                             \
-               |NGX_QUEUES_BASE_SCHEME_EACH,                                  \
+               |NGX_QUEUES_BASE_SCHEME_EACH|NGX_QUEUES_BASE_SCHEME_SENDS,     \
       .headers = { ngx_string(family "-signature"),                           \
                    ngx_string(family "-timestamp"),                           \
                    ngx_string(family "-id") },                                \
@@ -99,7 +99,7 @@ static const ngx_queues_base_scheme_t  ngx_queues_base_schemes[] = {
     { .name = "token",
       .flags = NGX_QUEUES_BASE_SCHEME_TOKEN },
 
-    ngx_queues_base_custom_scheme("hmac", 0),
+    ngx_queues_base_custom_scheme("hmac", NGX_QUEUES_BASE_SCHEME_SENDS),
     ngx_queues_base_custom_scheme("public_key", NGX_QUEUES_BASE_SCHEME_PUBLIC),
 
     { .name = NULL }

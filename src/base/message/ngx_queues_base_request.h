@@ -36,6 +36,9 @@
 #define NGX_QUEUES_BASE_SCHEDULE       "ezgh.schedule"
 #define NGX_QUEUES_BASE_SCHEDULED_FOR  "ezgh.scheduledFor"
 
+/* the subscription that a delivery report is about */
+#define NGX_QUEUES_BASE_REPORT  "ezgh.report"
+
 #define NGX_QUEUES_BASE_HEADER_NAME_MAX  100
 
 #define ngx_queues_base_request_value(request, part)                          \

@@ -178,33 +178,48 @@ ngx_queues_base_address_teredo(u_char *address)
 }
 
 
-ngx_uint_t
-ngx_queues_base_address_permitted(u_char *address, size_t len,
-    ngx_queues_base_rules_t *rules)
+static ngx_uint_t
+ngx_queues_base_address_listed(u_char *address, size_t len,
+    ngx_queues_base_network_t *networks, ngx_uint_t n)
 {
-    u_char                      mapped[NGX_QUEUES_BASE_ADDRESS_LEN];
-    ngx_uint_t                  i;
-    ngx_queues_base_network_t  *network;
+    u_char      mapped[NGX_QUEUES_BASE_ADDRESS_LEN];
+    ngx_uint_t  i;
 
     if (ngx_queues_base_address_map(address, len, mapped) != NGX_OK) {
         return 0;
     }
 
-    if (ngx_queues_base_address_public(address, len)) {
-        return 1;
-    }
-
-    for (i = 0; i < rules->nnetworks; i++) {
-        network = &rules->networks[i];
-
-        if (ngx_queues_base_address_in(mapped, network->address,
-                                       network->bits))
+    for (i = 0; i < n; i++) {
+        if (ngx_queues_base_address_in(mapped, networks[i].address,
+                                       networks[i].bits))
         {
             return 1;
         }
     }
 
-    return rules->localhost && ngx_queues_base_address_loopback(address, len);
+    return 0;
+}
+
+
+ngx_uint_t
+ngx_queues_base_address_permitted(u_char *address, size_t len,
+    ngx_queues_base_rules_t *rules)
+{
+    return ngx_queues_base_address_public(address, len)
+           || ngx_queues_base_address_listed(address, len, rules->networks,
+                                             rules->nnetworks)
+           || (rules->localhost
+               && ngx_queues_base_address_loopback(address, len));
+}
+
+
+ngx_uint_t
+ngx_queues_base_address_allows_http(u_char *address, size_t len,
+    ngx_queues_base_rules_t *rules)
+{
+    return (rules->http_public && ngx_queues_base_address_public(address, len))
+           || ngx_queues_base_address_listed(address, len, rules->http_networks,
+                                             rules->nhttp_networks);
 }
 
 

@@ -21,7 +21,7 @@ static u_char *ngx_queues_base_endpoint_find(u_char *p, u_char *last,
 static void ngx_queues_base_endpoint_rest(ngx_queues_base_endpoint_t *endpoint,
     u_char *p, u_char *last);
 static const char *ngx_queues_base_endpoint_scheme(ngx_str_t *url,
-    ngx_queues_base_endpoint_t *endpoint, ngx_uint_t plain);
+    ngx_queues_base_endpoint_t *endpoint);
 static ngx_uint_t ngx_queues_base_endpoint_begins(ngx_str_t *url,
     ngx_str_t *scheme);
 static const char *ngx_queues_base_endpoint_characters(ngx_str_t *url);
@@ -35,7 +35,8 @@ static const char *ngx_queues_base_endpoint_allowed(
 static const char *ngx_queues_base_endpoint_forbidden(ngx_str_t *host,
     ngx_queues_base_rules_t *rules);
 static const char *ngx_queues_base_endpoint_port(ngx_str_t *text,
-    ngx_queues_base_rules_t *rules, ngx_uint_t any, ngx_uint_t *port);
+    ngx_queues_base_rules_t *rules, ngx_uint_t any,
+    ngx_queues_base_endpoint_t *endpoint);
 static ngx_uint_t ngx_queues_base_endpoint_under(ngx_str_t *host,
     ngx_str_t *domain);
 
@@ -85,8 +86,7 @@ ngx_queues_base_endpoint_read(ngx_str_t *url, ngx_queues_base_rules_t *rules,
 
     ngx_memzero(endpoint, sizeof(ngx_queues_base_endpoint_t));
 
-    error = ngx_queues_base_endpoint_scheme(url, endpoint,
-                                            pubsub || rules->localhost);
+    error = ngx_queues_base_endpoint_scheme(url, endpoint);
     if (error) {
         return error;
     }
@@ -139,12 +139,23 @@ ngx_queues_base_endpoint_read(ngx_str_t *url, ngx_queues_base_rules_t *rules,
         }
     }
 
+    if (!pubsub && !endpoint->tls) {
+        endpoint->remote_http = !ngx_queues_text_is(&endpoint->host,
+                                                    "localhost");
+
+        if (endpoint->remote_http && !ngx_queues_base_allows_http(rules)) {
+            return "must begin with https://, unless nginx has "
+                   "queues_push_allow_http" NGX_QUEUES_BASE_ENDPOINT_INTERNAL;
+        }
+
+        if (!endpoint->remote_http && !rules->localhost) {
+            return "must begin with https://" NGX_QUEUES_BASE_ENDPOINT_INTERNAL;
+        }
+    }
+
     error = ngx_queues_base_endpoint_allowed(endpoint, rules);
     if (error) {
-        return (pubsub || endpoint->tls)
-               ? error
-               : "must begin with https:// unless its host is localhost"
-                 NGX_QUEUES_BASE_ENDPOINT_INTERNAL;
+        return error;
     }
 
     endpoint->port = endpoint->tls ? NGX_QUEUES_BASE_ENDPOINT_PORT
@@ -155,8 +166,8 @@ ngx_queues_base_endpoint_read(ngx_str_t *url, ngx_queues_base_rules_t *rules,
         port.len = end - port.data;
 
         error = ngx_queues_base_endpoint_port(&port, rules,
-                                              pubsub || !endpoint->tls,
-                                              &endpoint->port);
+                          pubsub || !(endpoint->tls || endpoint->remote_http),
+                          endpoint);
         if (error) {
             return error;
         }
@@ -215,7 +226,7 @@ ngx_queues_base_endpoint_rest(ngx_queues_base_endpoint_t *endpoint,
 
 static const char *
 ngx_queues_base_endpoint_scheme(ngx_str_t *url,
-    ngx_queues_base_endpoint_t *endpoint, ngx_uint_t plain)
+    ngx_queues_base_endpoint_t *endpoint)
 {
     if (url->len > NGX_QUEUES_BASE_URL_MAX) {
         return "must have at most 2,048 characters";
@@ -225,14 +236,10 @@ ngx_queues_base_endpoint_scheme(ngx_str_t *url,
                                              &ngx_queues_base_endpoint_https);
 
     if (!endpoint->tls
-        && (!plain
-            || !ngx_queues_base_endpoint_begins(url,
-                                             &ngx_queues_base_endpoint_http)))
+        && !ngx_queues_base_endpoint_begins(url,
+                                            &ngx_queues_base_endpoint_http))
     {
-        return ngx_queues_base_endpoint_begins(url,
-                                               &ngx_queues_base_endpoint_http)
-               ? "must begin with https://" NGX_QUEUES_BASE_ENDPOINT_INTERNAL
-               : "must begin with https://";
+        return "must begin with https://";
     }
 
     return ngx_queues_base_endpoint_characters(url);
@@ -422,7 +429,7 @@ ngx_queues_base_endpoint_allowed(ngx_queues_base_endpoint_t *endpoint,
                      && host->len == ngx_queues_base_endpoint_localhost.len);
     }
 
-    if (!endpoint->tls) {
+    if (!endpoint->tls && !endpoint->remote_http) {
 
         if (!localhost) {
             return "must begin with https:// unless its host is localhost, "
@@ -503,7 +510,7 @@ ngx_queues_base_endpoint_forbidden(ngx_str_t *host,
 
 static const char *
 ngx_queues_base_endpoint_port(ngx_str_t *text, ngx_queues_base_rules_t *rules,
-    ngx_uint_t any, ngx_uint_t *port)
+    ngx_uint_t any, ngx_queues_base_endpoint_t *endpoint)
 {
     uint64_t    n;
     ngx_uint_t  i;
@@ -516,16 +523,26 @@ ngx_queues_base_endpoint_port(ngx_str_t *text, ngx_queues_base_rules_t *rules,
         return "must have a port from 1 to 65535, or none";
     }
 
-    *port = (ngx_uint_t) n;
+    /* so far, it is the scheme's port */
 
-    if (any || n == NGX_QUEUES_BASE_ENDPOINT_PORT) {
+    if (n == endpoint->port) {
+        return NULL;
+    }
+
+    endpoint->port = (ngx_uint_t) n;
+
+    if (any) {
         return NULL;
     }
 
     for (i = 0; i < rules->nports; i++) {
-        if (*port >= rules->ports[i].first && *port <= rules->ports[i].last) {
+        if (n >= rules->ports[i].first && n <= rules->ports[i].last) {
             return NULL;
         }
+    }
+
+    if (!endpoint->tls) {
+        return "must have port 80 or a port in queues_push_allow_port";
     }
 
     return rules->nports ? "must have port 443 or a port in "

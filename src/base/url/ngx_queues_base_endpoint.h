@@ -16,6 +16,9 @@
 #define NGX_QUEUES_BASE_URL_MAX      2048
 #define NGX_QUEUES_BASE_ADDRESS_LEN  16
 
+#define ngx_queues_base_allows_http(rules)                                    \
+    ((rules)->http_public || (rules)->nhttp_networks)
+
 
 /* a network; IPv4 is kept as ::ffff:a.b.c.d, with 96 bits more */
 typedef struct {
@@ -40,6 +43,11 @@ typedef struct {
     ngx_uint_t                 nports;
     ngx_uint_t                 localhost;    /* unsigned  localhost:1; */
 
+    /* where http:// may lead, apart from localhost */
+    ngx_queues_base_network_t *http_networks;
+    ngx_uint_t                 nhttp_networks;
+    ngx_uint_t                 http_public;
+
     /* NULL, or returns 1 if the host matches one of the patterns */
     ngx_uint_t               (*match)(void *patterns, ngx_str_t *host);
     void                      *patterns;
@@ -57,6 +65,7 @@ typedef struct {
     ngx_uint_t                 localhost;    /* "localhost" or under it: not
                                                 asked of any DNS */
     ngx_uint_t                 tls;          /* unsigned  tls:1; */
+    ngx_uint_t                 remote_http;  /* http://, but not localhost */
     size_t                     naddress;     /* the host is an address of so
                                                 many bytes; 0: it is a name */
     u_char                     address[NGX_QUEUES_BASE_ADDRESS_LEN];
@@ -71,6 +80,7 @@ typedef struct {
  * constant text that continues "the URL ", and needs no escapes in JSON.  buf
  * has room for url->len + 8 bytes; the endpoint's texts are in it, or in url.
  * If the rules have localhost, http://localhost is allowed with any port.
+ * remote_http is also set if the rules reject the URL for it.
  */
 const char *ngx_queues_base_endpoint_parse(ngx_str_t *url,
     ngx_queues_base_rules_t *rules, u_char *buf,
@@ -97,6 +107,10 @@ ngx_uint_t ngx_queues_base_address_loopback(u_char *address, size_t len);
 
 /* 1 if a delivery may go there: it is public, or the rules have it. */
 ngx_uint_t ngx_queues_base_address_permitted(u_char *address, size_t len,
+    ngx_queues_base_rules_t *rules);
+
+/* 1 if the rules allow http:// for a permitted address. */
+ngx_uint_t ngx_queues_base_address_allows_http(u_char *address, size_t len,
     ngx_queues_base_rules_t *rules);
 
 /*

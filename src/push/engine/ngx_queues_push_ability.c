@@ -7,6 +7,7 @@
  */
 
 #include "ngx_queues_push_ability.h"
+#include "../../base/message/ngx_queues_base_lines.h"
 
 
 /* all in ms */
@@ -130,25 +131,28 @@ ngx_queues_push_others_may_sign(ngx_str_t *workers, ngx_uint_t n)
 u_char *
 ngx_queues_push_ability_print(u_char *p)
 {
-    u_char                        flags[2];
+    u_char                        flags[3];
     uint32_t                      crc;
     ngx_uint_t                    i, k;
     ngx_queues_conf_push_t       *conf;
     ngx_queues_conf_target_t     *targets;
     ngx_queues_conf_signature_t  *s;
 
+    /* a version without one of these declines the subscriptions that use it */
+
+    static u_char  features[] = "raw attributeHeaders signature reports";
+
     conf = ngx_queues_push_engine.conf;
     targets = conf->targets.elts;
 
     flags[0] = (conf->resolver != NULL);
     flags[1] = (conf->localhost != 0);
+    flags[2] = ngx_queues_base_allows_http(&conf->rules);
 
     ngx_crc32_init(crc);
     ngx_crc32_update(&crc, flags, sizeof(flags));
-
-    /* versions without this format decline subscriptions that have it */
-
-    ngx_crc32_update(&crc, (u_char *) "raw", sizeof("raw"));
+    ngx_crc32_update(&crc, features, sizeof(features));
+    ngx_crc32_update(&crc, conf->header_prefix.data, conf->header_prefix.len);
 
     ngx_queues_push_ability_add_keys(&crc, conf);
 
@@ -168,6 +172,16 @@ ngx_queues_push_ability_print(u_char *p)
 
     for (s = conf->signing.signatures; s; s = s->next) {
         ngx_crc32_update(&crc, s->name.data, s->name.len + 1);
+    }
+
+    /* the flags decide which secrets fit */
+
+    for (s = conf->signing.sending; s; s = s->next) {
+        flags[0] = (s->is_secret_optional != 0);
+        flags[1] = !(s->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_BASE64_KEY);
+
+        ngx_crc32_update(&crc, s->name.data, s->name.len + 1);
+        ngx_crc32_update(&crc, flags, 2);
     }
 
     return ngx_sprintf(p, "+%08xD", crc);
@@ -198,6 +212,21 @@ ngx_queues_push_abilities_differ(ngx_str_t *workers, ngx_uint_t n)
 }
 
 
+static ngx_uint_t
+ngx_queues_push_has_prefixed(ngx_str_t lines, ngx_str_t *prefix)
+{
+    ngx_str_t  name, value;
+
+    while (ngx_queues_base_lines_next(&lines, &name, &value) == NGX_OK) {
+        if (ngx_queues_base_header_prefixed(&name, prefix, 1)) {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
 const char *
 ngx_queues_push_obstacle(ngx_str_t *root, ngx_queues_store_job_t *owned)
 {
@@ -213,6 +242,22 @@ ngx_queues_push_obstacle(ngx_str_t *root, ngx_queues_store_job_t *owned)
     if (!ngx_queues_store_headers_match(&owned->target.headers, url)) {
         return "The headers were set for another destination. Set "
                "\"target.headers\" again.";
+    }
+
+    /* after concurrent updates, or one through an older node */
+
+    if (owned->target.body_format.len == 0
+        && ngx_queues_store_target_raw_setting(&owned->target))
+    {
+        return "The subscription has settings that need the format \"raw\". "
+               "Set \"target.format\" to \"raw\".";
+    }
+
+    if (ngx_queues_push_has_prefixed(owned->target.attribute_headers,
+                                     &conf->header_prefix))
+    {
+        return "\"target.attributeHeaders\" has a header that this node's "
+               "\"queues_push_header_prefix\" reserves. Change one of them.";
     }
 
     if (ngx_queues_store_target_name(url, &name)) {
@@ -235,6 +280,13 @@ ngx_queues_push_obstacle(ngx_str_t *root, ngx_queues_store_job_t *owned)
     }
 
     /* only the scheme and the kind of host matter here, not the rules */
+
+    (void) ngx_queues_base_endpoint_parse(url, &conf->rules, buf, &endpoint);
+
+    if (endpoint.remote_http && !ngx_queues_base_allows_http(&conf->rules)) {
+        return "Deliveries to http:// URLs are disabled. Add "
+               "\"queues_push_allow_http\" to the \"http\" block.";
+    }
 
     (void) ngx_queues_base_endpoint_parse_pubsub(url, &conf->rules, buf,
                                                  &endpoint);

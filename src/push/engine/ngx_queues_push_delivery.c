@@ -162,7 +162,7 @@ static void
 ngx_queues_push_delivery_denied(ngx_queues_push_delivery_t *d)
 {
     u_char                    text[NGX_QUEUES_STORE_LAST_ERROR] = { 0 };
-    ngx_queues_push_answer_t  answer = { .class = NGX_QUEUES_STAT_TOKEN,
+    ngx_queues_push_answer_t  answer = { .class = NGX_QUEUES_STAT_REFUSED,
                                          .reason = d->denied };
 
     if (d->config->wrong) {
@@ -172,9 +172,11 @@ ngx_queues_push_delivery_denied(ngx_queues_push_delivery_t *d)
         (void) ngx_snprintf(text, sizeof(text) - 1, "The URL %s.%Z",
                             d->config->wrong);
 
-        answer.class = NGX_QUEUES_STAT_REFUSED;
         answer.reason = (const char *) text;
         answer.unreached = 1;
+
+    } else if (d->config->format == &ngx_queues_push_format_pubsub) {
+        answer.class = NGX_QUEUES_STAT_TOKEN;
     }
 
     (void) ngx_queues_push_delivery_judge(d, &answer);
@@ -272,6 +274,10 @@ ngx_queues_push_delivery_done(void *data, ngx_queues_push_answer_t *answer)
 
         ngx_queues_push_delivery_back(d);
         return;
+    }
+
+    if (d->draft) {
+        ngx_queues_push_report_finish(d);
     }
 
     ngx_queues_push_delivery_record(d);

@@ -225,6 +225,10 @@ ngx_queues_push_done_call(ngx_queues_push_group_t *group)
     ngx_queues_store_handled_t     handled;
     ngx_queues_store_delivered_t   deliveries[NGX_QUEUES_STORE_DONE_MAX];
 
+    ngx_queues_store_push_report_t  reports[NGX_QUEUES_STORE_DONE_MAX];
+
+    handled.reports = (ngx_queues_list_t) { reports, 0 };
+
     for (n = 0, i = 0; i < group->n; i++) {
         d = group->deliveries[i];
 
@@ -234,6 +238,10 @@ ngx_queues_push_done_call(ngx_queues_push_group_t *group)
 
         for (k = 0; k < d->nmessages; k++) {
             spots[n++] = d->messages[k].spot;
+        }
+
+        if (d->report.body.len) {
+            reports[handled.reports.nelts++] = d->report;
         }
     }
 

@@ -68,6 +68,7 @@ typedef struct ngx_queues_push_delivery_s  ngx_queues_push_delivery_t;
 typedef struct ngx_queues_push_message_s   ngx_queues_push_message_t;
 typedef struct ngx_queues_push_config_s    ngx_queues_push_config_t;
 typedef struct ngx_queues_push_format_s    ngx_queues_push_format_t;
+typedef struct ngx_queues_push_signer_s    ngx_queues_push_signer_t;
 
 
 /* a project that has active subscriptions, or jobs or deliveries of ours */
@@ -139,6 +140,9 @@ struct ngx_queues_push_config_s {
     ngx_queues_base_endpoint_t    endpoint;
     ngx_queues_conf_target_t     *target;      /* NULL: use the endpoint */
     ngx_str_t                     headers;     /* lines, each with its CRLF */
+    ngx_str_t                     attribute_headers;   /* as stored */
+    ngx_str_t                     report_queue;        /* as stored */
+    ngx_queues_push_signer_t     *signer;      /* of "target.signature" */
 
     ngx_queues_base_secrets_t     secrets;
     uint64_t                      until[NGX_QUEUES_BASE_SECRETS_MAX];
@@ -239,11 +243,14 @@ struct ngx_queues_push_delivery_s {
                                                   that makes them before */
     size_t                        lines_max;   /* of one that has "lines" */
     ngx_str_t                     message_id;  /* in its API; empty: several */
+    ngx_str_t                     webhook_id;  /* an attribute, or empty */
     ngx_queues_base_request_t    *original;    /* to replay, or NULL */
     ngx_str_t                     credential;  /* a provider's, added to head */
     const char                   *denied;      /* why no request could be */
     uint64_t                      awaited_until;  /* ms; 0: wants no reply */
     ngx_str_t                     reply;       /* empty if it is too large */
+    ngx_queues_json_t            *draft;       /* of its report, or NULL */
+    ngx_queues_store_push_report_t  report;    /* without a body: none */
 
     /* what came of it */
     ngx_queues_stat_outcome_e     class;
@@ -567,21 +574,6 @@ void ngx_queues_push_done_add(ngx_queues_push_delivery_t *d,
 /* It waits no longer; settles all that does. */
 void ngx_queues_push_done_leave(ngx_queues_push_delivery_t *d);
 void ngx_queues_push_done_flush(ngx_queues_push_job_t *job);
-
-
-/* resign */
-
-/*
- * Renews the signature in d->head, or adds the token, if the message and the
- * target qualify.  NGX_ERROR: the message must be released, because memory ran
- * out or this node has declined the subscription.
- */
-ngx_int_t ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
-    ngx_queues_store_message_t *message);
-
-/* Masks that signature or token in a response, which lastError may quote. */
-void ngx_queues_push_resign_mask(ngx_queues_push_delivery_t *d,
-    ngx_str_t *response);
 
 
 /* judge */

@@ -41,8 +41,11 @@ ngx_queues_push_settle_call(ngx_queues_push_delivery_t *d)
         .acknowledged.elts = spots,
         .failed.elts = failed,
         .has_reply = d->has_reply,
-        .reply = d->reply
+        .reply = d->reply,
+        .reports = { &d->report, d->report.body.len ? 1 : 0 }
     };
+
+    d->report.is_repeat = (d->failures != 0);
 
     if (d->message.len
         && ngx_queues_push_config_rules(d->config)

@@ -8,6 +8,17 @@ static void ngx_queues_push_config_target(ngx_queues_push_config_t *config,
     ngx_str_t *root, ngx_queues_store_job_t *owned);
 
 
+static ngx_str_t
+ngx_queues_push_config_copy(u_char **buf, ngx_str_t *text)
+{
+    ngx_str_t  copy = { text->len, *buf };
+
+    *buf = ngx_cpymem(*buf, text->data, text->len);
+
+    return copy;
+}
+
+
 ngx_queues_push_config_t *
 ngx_queues_push_config_create(ngx_str_t *root, ngx_queues_store_job_t *owned)
 {
@@ -23,9 +34,20 @@ ngx_queues_push_config_create(ngx_str_t *root, ngx_queues_store_job_t *owned)
     config = ngx_calloc(sizeof(ngx_queues_push_config_t)
                         + 2 * url.len + 8 + text.len
                         + queue.len + owned->target.headers.len
+                        + owned->target.attribute_headers.len
+                        + owned->target.report_queue.len
                         + NGX_QUEUES_PUSH_NAME_LEN, ngx_cycle->log);
     if (config == NULL) {
         return NULL;
+    }
+
+    if (owned->target.signature.len) {
+        config->signer = ngx_calloc(sizeof(ngx_queues_push_signer_t),
+                                    ngx_cycle->log);
+        if (config->signer == NULL) {
+            ngx_free(config);
+            return NULL;
+        }
     }
 
     config->refs = 1;
@@ -41,9 +63,11 @@ ngx_queues_push_config_create(ngx_str_t *root, ngx_queues_store_job_t *owned)
     buf = ngx_cpymem(buf, owned->id.data, NGX_QUEUES_PUSH_ID_LEN);
     config->name.len = NGX_QUEUES_PUSH_NAME_LEN;
 
-    config->queue.data = buf;
-    config->queue.len = queue.len;
-    buf = ngx_cpymem(buf, queue.data, queue.len);
+    config->queue = ngx_queues_push_config_copy(&buf, &queue);
+    config->attribute_headers =
+        ngx_queues_push_config_copy(&buf, &owned->target.attribute_headers);
+    config->report_queue =
+        ngx_queues_push_config_copy(&buf, &owned->target.report_queue);
 
     config->headers.data = buf;
     buf += owned->target.headers.len;
@@ -135,6 +159,10 @@ ngx_queues_push_config_target(ngx_queues_push_config_t *config, ngx_str_t *root,
                           "secret in \"queues_secret_file\"",
                           &config->name, &config->queue);
         }
+
+    } else if (config->signer) {
+        config->obstacle = ngx_queues_push_signer_configure(config, root, owned);
+        config->ready = (config->obstacle == NULL);
     }
 }
 
@@ -148,6 +176,11 @@ ngx_queues_push_config_release(ngx_queues_push_config_t *config)
 
     ngx_queues_base_wipe(&config->secrets, sizeof(ngx_queues_base_secrets_t));
     ngx_queues_base_wipe(config->headers.data, config->headers.len);
+
+    if (config->signer) {
+        ngx_queues_base_wipe(config->signer, sizeof(ngx_queues_push_signer_t));
+        ngx_free(config->signer);
+    }
 
     ngx_free(config);
 }

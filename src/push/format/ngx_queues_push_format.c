@@ -14,7 +14,7 @@
     (sizeof(NGX_QUEUES_PUSH_AGENT) - 1                                        \
      + sizeof("-Signature: " CRLF) + NGX_QUEUES_BASE_SIGNATURE_MAX            \
      + sizeof("-Delivery-Id: " CRLF) + NGX_QUEUES_BASE_UUID_LEN               \
-     + sizeof("webhook-id: " CRLF) + NGX_QUEUES_BASE_UUID_LEN                 \
+     + sizeof("webhook-id: " CRLF) + NGX_QUEUES_PUSH_WEBHOOK_ID_MAX           \
      + sizeof("webhook-timestamp: " CRLF) + NGX_QUEUES_BASE_DECIMAL_MAX       \
      + sizeof("webhook-signature: " CRLF) + NGX_QUEUES_BASE_WEBHOOK_MAX)
 
@@ -229,7 +229,8 @@ static void
 ngx_queues_push_format_prepare(ngx_queues_push_delivery_t *d)
 {
     d->lines_max = NGX_QUEUES_PUSH_LINES_MAX
-                   + 2 * ngx_queues_push_engine.conf->header_prefix.len;
+                   + 2 * ngx_queues_push_engine.conf->header_prefix.len
+                   + (d->config->signer ? NGX_QUEUES_PUSH_SIGNER_LINES : 0);
 
     if (d->nmessages == 1) {
         d->message_id.data = d->messages[0].id;
@@ -244,7 +245,8 @@ static u_char *
 ngx_queues_push_format_lines(void *data, u_char *p)
 {
     u_char                      webhook_id[NGX_QUEUES_BASE_UUID_LEN];
-    uint64_t                    t;
+    uint64_t                    now, t;
+    ngx_str_t                   lines = { 0, p };
     ngx_str_t                  *prefix, id = { sizeof(webhook_id), webhook_id };
     ngx_queues_base_secrets_t   secrets;
     ngx_queues_push_delivery_t *d = data;
@@ -253,13 +255,22 @@ ngx_queues_push_format_lines(void *data, u_char *p)
 
     prefix = &ngx_queues_push_engine.conf->header_prefix;
 
-    ngx_queues_push_format_webhook_id(d, webhook_id);
+    if (d->webhook_id.len) {
+        id = d->webhook_id;
 
-    t = (d->now + (ngx_current_msec - d->since)) / 1000;
+    } else {
+        ngx_queues_push_format_webhook_id(d, webhook_id);
+    }
+
+    now = d->now + (ngx_current_msec - d->since);
+    t = now / 1000;
 
     ngx_queues_push_format_secrets(d->config, t, &secrets);
 
-    if (!ngx_queues_push_has_header(&d->config->headers, &user_agent)) {
+    if (!ngx_queues_push_has_header(&d->config->headers, &user_agent)
+        && !(d->config->attribute_headers.len
+             && ngx_queues_push_has_header(&d->head, &user_agent)))
+    {
         p = ngx_queues_base_copy(p, NGX_QUEUES_PUSH_AGENT);
     }
 
@@ -290,6 +301,13 @@ ngx_queues_push_format_lines(void *data, u_char *p)
     if (p) {
         *p++ = CR;
         *p++ = LF;
+    }
+
+    if (p && d->config->signer) {
+        lines.len = p - lines.data;
+
+        p = ngx_queues_push_signer_sign(d, &lines, &id, now, &secrets) == NGX_OK
+            ? lines.data + lines.len : NULL;
     }
 
     ngx_explicit_memzero(&secrets, sizeof(ngx_queues_base_secrets_t));

@@ -137,6 +137,8 @@ ngx_queues_push_judge_pause(ngx_queues_push_delivery_t *d)
         return;
     }
 
+    d->report.requested_pause = 1;
+
     ref[0] = 'q';
     ngx_memcpy(ref + 1, d->id, NGX_QUEUES_PUSH_ID_LEN);
 

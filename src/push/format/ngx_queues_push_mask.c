@@ -208,6 +208,12 @@ ngx_queues_push_mask(ngx_queues_push_delivery_t *d, ngx_str_t *excerpt,
     ngx_queues_push_mask_lines(&mask, d->head);
     ngx_queues_push_mask_lines(&mask, d->config->headers);
 
+    /* it is never sent, but an endpoint's debug page may show its own copy */
+
+    if (d->config->signer) {
+        ngx_queues_base_redact(&mask, &d->config->signer->secret);
+    }
+
     if (d->config->target == NULL) {
         ngx_queues_push_mask_query(&mask, d->config->endpoint.uri);
     }

@@ -19,22 +19,16 @@ typedef struct {
 static void
 ngx_queues_push_raw_read(ngx_queues_push_raw_t *raw, ngx_str_t *attributes)
 {
-    ngx_str_t                      key;
-    const char                    *error;
-    ngx_queues_base_json_iter_t    it;
-    ngx_queues_base_json_value_t   value;
+    ngx_str_t                     key;
+    ngx_queues_base_json_iter_t   it;
+    ngx_queues_base_json_value_t  value;
 
     static ngx_str_t  traceparent = ngx_string("traceparent");
     static ngx_str_t  tracestate = ngx_string("tracestate");
 
-    if (attributes->len == 0
-        || ngx_queues_base_json_parse(attributes, &value, &error) != NGX_OK
-        || value.type != NGX_QUEUES_BASE_JSON_OBJECT)
-    {
+    if (ngx_queues_push_attributes_open(&it, attributes) != NGX_OK) {
         return;
     }
-
-    ngx_queues_base_json_open(&it, &value);
 
     while (ngx_queues_base_json_next(&it, &key, &value) == NGX_OK) {
 
@@ -167,5 +161,12 @@ ngx_queues_push_raw(ngx_queues_push_delivery_t *d,
     p = ngx_queues_push_unwrap_own(d, message, d->head.data + d->head.len);
     d->head.len = p - d->head.data;
 
-    return NGX_OK;
+    if (d->config->attribute_headers.len
+        && ngx_queues_push_attribute_headers(d, &message->attributes) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return d->config->report_queue.len
+           ? ngx_queues_push_report_begin(d, &message->attributes) : NGX_OK;
 }

@@ -8,6 +8,7 @@
  * Two schemes without "text=" cannot be told apart.
  */
 
+#include "ngx_queues_push_format.h"
 #include "../engine/ngx_queues_push_ability.h"
 
 
@@ -355,7 +356,7 @@ ngx_queues_push_resign(ngx_queues_push_delivery_t *d,
         return ngx_queues_push_resign_lacking(d, &proof, NULL);
     }
 
-    signature = ngx_queues_conf_signature(signing, &proof.name);
+    signature = ngx_queues_conf_signature(signing->signatures, &proof.name);
     to = ngx_queues_push_resign_recipient(signing->recipients, d->config);
 
     /* a node that lacks the signature may lack the queue's declaration too */

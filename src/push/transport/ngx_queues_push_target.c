@@ -8,8 +8,8 @@ static void ngx_queues_push_target_address(ngx_resolver_addr_t *addr,
 static void ngx_queues_push_target_handler(ngx_resolver_ctx_t *ctx);
 static ngx_int_t ngx_queues_push_target_copy(ngx_queues_push_attempt_t *a,
     ngx_resolver_addr_t *addrs, ngx_uint_t naddrs);
-static ngx_uint_t ngx_queues_push_target_permitted(struct sockaddr *sa,
-    ngx_queues_base_rules_t *rules);
+static const char *ngx_queues_push_target_refusal(struct sockaddr *sa,
+    ngx_queues_push_request_t *request);
 
 
 void
@@ -156,19 +156,15 @@ static ngx_int_t
 ngx_queues_push_target_copy(ngx_queues_push_attempt_t *a,
     ngx_resolver_addr_t *addrs, ngx_uint_t naddrs)
 {
-    in_port_t                 port;
-    ngx_uint_t                i;
-    ngx_queues_base_rules_t  *rules;
-
-    rules = &a->request.conf->rules;
+    in_port_t    port;
+    ngx_uint_t   i;
+    const char  *refusal;
 
     for (i = 0; i < naddrs; i++) {
-        if (!ngx_queues_push_target_permitted(addrs[i].sockaddr, rules)) {
-            ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_REFUSED,
-                a->request.endpoint->naddress
-                ? "The endpoint's address is not public."
-                : "The endpoint's name resolves to an address that is "
-                  "not public.");
+        refusal = ngx_queues_push_target_refusal(addrs[i].sockaddr,
+                                                 &a->request);
+        if (refusal) {
+            ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_REFUSED, refusal);
             return NGX_ERROR;
         }
     }
@@ -201,29 +197,39 @@ failed:
 }
 
 
-static ngx_uint_t
-ngx_queues_push_target_permitted(struct sockaddr *sa,
-    ngx_queues_base_rules_t *rules)
+static const char *
+ngx_queues_push_target_refusal(struct sockaddr *sa,
+    ngx_queues_push_request_t *request)
 {
-    struct sockaddr_in   *sin;
-#if (NGX_HAVE_INET6)
-    struct sockaddr_in6  *sin6;
-#endif
+    ngx_queues_base_rules_t *rules = &request->conf->rules;
 
-    switch (sa->sa_family) {
+    ngx_str_t  address = ngx_null_string;
 
-    case AF_INET:
-        sin = (struct sockaddr_in *) sa;
-        return ngx_queues_base_address_permitted((u_char *) &sin->sin_addr, 4,
-                                                 rules);
+    if (sa->sa_family == AF_INET) {
+        address.data = (u_char *) &((struct sockaddr_in *) sa)->sin_addr;
+        address.len = 4;
 
 #if (NGX_HAVE_INET6)
-    case AF_INET6:
-        sin6 = (struct sockaddr_in6 *) sa;
-        return ngx_queues_base_address_permitted(sin6->sin6_addr.s6_addr, 16,
-                                                 rules);
+    } else if (sa->sa_family == AF_INET6) {
+        address.data = ((struct sockaddr_in6 *) sa)->sin6_addr.s6_addr;
+        address.len = 16;
 #endif
     }
 
-    return 0;
+    if (!ngx_queues_base_address_permitted(address.data, address.len, rules)) {
+        return request->endpoint->naddress
+               ? "The endpoint's address is not public."
+               : "The endpoint's name resolves to an address that is "
+                 "not public.";
+    }
+
+    if (request->endpoint->remote_http
+        && !ngx_queues_base_address_allows_http(address.data, address.len,
+                                                rules))
+    {
+        return "The endpoint's name resolves to an address that is not in "
+               "\"queues_push_allow_http\". Use https://.";
+    }
+
+    return NULL;
 }

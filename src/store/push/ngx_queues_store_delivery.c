@@ -4,7 +4,7 @@
  * does both, so a busy subscription needs at most one call per batch.
  */
 
-#include "ngx_queues_store_push.h"
+#include "ngx_queues_store_reports.h"
 #include "../queue/ngx_queues_store_queue_call.h"
 
 
@@ -18,6 +18,8 @@
 
 /* the reply is kept here, because the pool of a Redis reply has little space */
 typedef struct {
+    const ngx_queues_function_t  *function;     /* must be first */
+
     ngx_uint_t                  nclaims;
     u_char                      id[NGX_QUEUES_BASE_SHORT_LEN];
     ngx_queues_list_t           reply;
@@ -454,7 +456,7 @@ ngx_queues_store_claim_late(ngx_queues_store_call_t *call,
 static ngx_int_t
 ngx_queues_store_claim_start(const ngx_queues_function_t *function,
     ngx_str_t *root, ngx_queues_store_claim_t *claim,
-    ngx_queues_store_done_pt done, void *data)
+    ngx_queues_list_t *reports, ngx_queues_store_done_pt done, void *data)
 {
     size_t                        size;
     ngx_queues_store_call_t      *call;
@@ -478,11 +480,13 @@ ngx_queues_store_claim_start(const ngx_queues_function_t *function,
         return NGX_ERROR;
     }
 
+    context = call->context;
+    context->function = function;
+
     if (claim->tokens.count) {
         call->token = claim->tokens.first;
         call->late = ngx_queues_store_claim_late;
 
-        context = call->context;
         context->nclaims = claim->tokens.count;
 
         ngx_memcpy(context->id, claim->id.data,
@@ -492,7 +496,9 @@ ngx_queues_store_claim_start(const ngx_queues_function_t *function,
         call->receiver = (ngx_str_t) { sizeof(context->id), context->id };
     }
 
-    return ngx_queues_store_start(call, claim);
+    return (reports && reports->nelts)
+           ? ngx_queues_store_start_reporting(call, claim, reports)
+           : ngx_queues_store_start(call, claim);
 }
 
 
@@ -501,7 +507,7 @@ ngx_queues_store_push_claim(ngx_str_t *root, ngx_queues_store_claim_t *claim,
     ngx_queues_store_done_pt done, void *data)
 {
     return ngx_queues_store_claim_start(&ngx_queues_store_push_claim_function,
-                                        root, claim, done, data);
+                                        root, claim, NULL, done, data);
 }
 
 
@@ -512,7 +518,8 @@ ngx_queues_store_push_settle(ngx_str_t *root, ngx_queues_store_settle_t *settle,
     return ngx_queues_store_claim_start(settle->has_reply
                                         ? &ngx_queues_store_push_reply_function
                                         : &ngx_queues_store_push_settle_function,
-                                        root, &settle->claim, done, data);
+                                        root, &settle->claim, &settle->reports,
+                                        done, data);
 }
 
 
@@ -521,7 +528,8 @@ ngx_queues_store_push_done(ngx_str_t *root, ngx_queues_store_handled_t *handled,
     ngx_queues_store_done_pt done, void *data)
 {
     return ngx_queues_store_claim_start(&ngx_queues_store_push_done_function,
-                                        root, &handled->claim, done, data);
+                                        root, &handled->claim,
+                                        &handled->reports, done, data);
 }
 
 

@@ -191,6 +191,9 @@ const ngx_queues_column_t  ngx_queues_store_job_columns[] = {
     ngx_queues_column(ngx_queues_store_job_t, queue_name, TEXT),
     ngx_queues_column(ngx_queues_store_job_t, target.retry, TEXT),
     ngx_queues_column(ngx_queues_store_job_t, target.body_format, TEXT),
+    ngx_queues_column(ngx_queues_store_job_t, target.attribute_headers, TEXT),
+    ngx_queues_column(ngx_queues_store_job_t, target.signature, TEXT),
+    ngx_queues_column(ngx_queues_store_job_t, target.report_queue, TEXT),
     ngx_queues_null_column
 };
 

@@ -45,6 +45,9 @@ typedef struct {
     ngx_str_t                 retry;         /* ngx_queues_store_policy.h */
     ngx_str_t                 rate;
     ngx_str_t                 body_format;   /* "raw"; empty: batches */
+    ngx_str_t                 attribute_headers;   /* ngx_queues_store_target.h */
+    ngx_str_t                 signature;
+    ngx_str_t                 report_queue;  /* "u", its short id and UUID */
 } ngx_queues_store_target_t;
 
 
@@ -101,9 +104,11 @@ typedef struct {
     ngx_queues_store_target_t  target;
     ngx_uint_t                 paused;
     ngx_str_t                  paused_by;    /* no data: a request */
-    ngx_str_t                  secret;       /* encrypted */
-    ngx_str_t                  old_headers;  /* as read; no data: none */
+    ngx_str_t                  secret;       /* encrypted; "=": unchanged */
+    ngx_str_t                  old_headers;  /* as read */
     ngx_str_t                  new_headers;  /* under the current key */
+    ngx_str_t                  old_signature;
+    ngx_str_t                  new_signature;
 } ngx_queues_store_subscription_edit_t;
 
 
@@ -286,6 +291,17 @@ typedef struct {
 } ngx_queues_store_failed_t;
 
 
+/* a delivery report: see redis/push/reports.lua */
+typedef struct {
+    ngx_str_t                  queue_ref;
+    ngx_uint_t                 is_repeat;
+    ngx_uint_t                 uses_receive;
+    ngx_uint_t                 requested_pause;
+    uint64_t                   length;       /* of the unescaped body */
+    ngx_str_t                  body;
+} ngx_queues_store_push_report_t;
+
+
 typedef struct {
     ngx_queues_store_claim_t   claim;
     uint64_t                   token;
@@ -297,6 +313,7 @@ typedef struct {
     ngx_msec_t                *backoff;      /* for nextAttemptAt, or NULL */
     ngx_uint_t                 has_reply;    /* see redis/push/reply.lua */
     ngx_str_t                  reply;
+    ngx_queues_list_t          reports;      /* at most one */
 } ngx_queues_store_settle_t;
 
 
@@ -313,6 +330,7 @@ typedef struct {
     ngx_queues_store_place_t   place;
     uint64_t                   messages;     /* in all deliveries */
     ngx_queues_list_t          deliveries;
+    ngx_queues_list_t          reports;
 } ngx_queues_store_handled_t;
 
 

@@ -47,6 +47,9 @@ ngx_queues_store_options_encode(ngx_queues_encoder_t *encoder,
     ngx_queues_store_text_pair(encoder, "rp", &target->retry);
     ngx_queues_store_text_pair(encoder, "rl", &target->rate);
     ngx_queues_store_text_pair(encoder, "fm", &target->body_format);
+    ngx_queues_store_text_pair(encoder, "ah", &target->attribute_headers);
+    ngx_queues_store_text_pair(encoder, "sg", &target->signature);
+    ngx_queues_store_text_pair(encoder, "rq", &target->report_queue);
 }
 
 
@@ -114,6 +117,11 @@ static const ngx_queues_column_t  ngx_queues_store_subscription_columns[] = {
     ngx_queues_column(ngx_queues_store_subscription_t, failing_since, INT),
     ngx_queues_column(ngx_queues_store_subscription_t, paused_by, TEXT),
     ngx_queues_column(ngx_queues_store_subscription_t, secret, TEXT),
+    ngx_queues_column(ngx_queues_store_subscription_t, target.attribute_headers,
+                      TEXT),
+    ngx_queues_column(ngx_queues_store_subscription_t, target.signature, TEXT),
+    ngx_queues_column(ngx_queues_store_subscription_t, target.report_queue,
+                      TEXT),
     ngx_queues_null_column
 };
 
@@ -203,9 +211,13 @@ const ngx_queues_function_t  ngx_queues_store_subscription_rotate_function = {
         ngx_queues_column(ngx_queues_store_subscription_edit_t, ref, TEXT),
         ngx_queues_column(ngx_queues_store_subscription_edit_t, secret, TEXT),
         ngx_queues_column(ngx_queues_store_subscription_edit_t, old_headers,
-                          IF_GIVEN),
+                          TEXT),
         ngx_queues_column(ngx_queues_store_subscription_edit_t, new_headers,
-                          IF_GIVEN)),
+                          TEXT),
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, old_signature,
+                          TEXT),
+        ngx_queues_column(ngx_queues_store_subscription_edit_t, new_signature,
+                          TEXT)),
     .reply = ngx_queues_store_changed_reply
 };
 

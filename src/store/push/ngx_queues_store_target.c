@@ -1,5 +1,6 @@
 
 #include "ngx_queues_store_target.h"
+#include "../../base/crypto/ngx_queues_base_wipe.h"
 #include "../../base/text/ngx_queues_base_text.h"
 
 
@@ -18,6 +19,11 @@ static ngx_str_t ngx_queues_store_headers_part(ngx_str_t *headers,
     ngx_queues_store_headers_part_e index);
 static ngx_str_t ngx_queues_store_headers_context(u_char *buf, ngx_str_t *root,
     ngx_str_t *id, ngx_str_t *url);
+
+
+/* takes the origin's place in the context; no URL has this origin */
+
+static ngx_str_t  ngx_queues_store_any_origin = ngx_string("signature");
 
 
 ngx_uint_t
@@ -200,22 +206,18 @@ ngx_queues_store_headers_encrypt(ngx_queues_conf_push_t *conf, ngx_str_t *root,
 }
 
 
-ngx_int_t
-ngx_queues_store_headers_decrypt(ngx_queues_conf_push_t *conf, ngx_str_t *root,
-    ngx_str_t *id, ngx_queues_store_target_t *target, ngx_str_t *lines)
+static ngx_int_t
+ngx_queues_store_target_decrypt(ngx_queues_conf_push_t *conf, ngx_str_t context,
+    ngx_str_t text, size_t max, ngx_str_t *plain)
 {
     size_t      len;
-    u_char      buf[NGX_QUEUES_STORE_CONTEXT_MAX];
-    ngx_str_t   context, text;
     ngx_uint_t  i;
-
-    context = ngx_queues_store_headers_context(buf, root, id, &target->url);
-    text = ngx_queues_store_headers_part(&target->headers,
-                                         NGX_QUEUES_STORE_HEADERS_CIPHERTEXT);
 
     len = text.len * 3 / 4;
 
-    if (len <= NGX_QUEUES_BASE_SEAL_OVERHEAD) {
+    if (len <= NGX_QUEUES_BASE_SEAL_OVERHEAD
+        || len > NGX_QUEUES_BASE_SEAL_OVERHEAD + max)
+    {
         return NGX_ERROR;
     }
 
@@ -223,13 +225,136 @@ ngx_queues_store_headers_decrypt(ngx_queues_conf_push_t *conf, ngx_str_t *root,
 
     for (i = 0; i < conf->nseal_keys; i++) {
         if (ngx_queues_base_seal_open(conf->seal_keys[i], &context, &text,
-                                      lines->data, len)
+                                      plain->data, len)
             == NGX_OK)
         {
-            lines->len = len;
+            plain->len = len;
             return NGX_OK;
         }
     }
 
     return NGX_ERROR;
+}
+
+
+ngx_int_t
+ngx_queues_store_headers_decrypt(ngx_queues_conf_push_t *conf, ngx_str_t *root,
+    ngx_str_t *id, ngx_queues_store_target_t *target, ngx_str_t *lines)
+{
+    u_char     buf[NGX_QUEUES_STORE_CONTEXT_MAX];
+    ngx_str_t  context, text;
+
+    context = ngx_queues_store_headers_context(buf, root, id, &target->url);
+    text = ngx_queues_store_headers_part(&target->headers,
+                                         NGX_QUEUES_STORE_HEADERS_CIPHERTEXT);
+
+    return ngx_queues_store_target_decrypt(conf, context, text,
+                                           NGX_QUEUES_STORE_HEADERS_MAX, lines);
+}
+
+
+ngx_str_t
+ngx_queues_store_signature_name(ngx_str_t *signature)
+{
+    ngx_str_t  rest = *signature, name = ngx_string("");
+
+    (void) ngx_queues_base_word(&rest, ' ', &name);
+
+    return name;
+}
+
+
+ngx_int_t
+ngx_queues_store_signature_encrypt(ngx_queues_conf_push_t *conf,
+    ngx_str_t *root, ngx_str_t *id, ngx_queues_store_target_t *target,
+    ngx_str_t *secret, ngx_pool_t *pool)
+{
+    u_char     *start, *end;
+    u_char      buf[NGX_QUEUES_STORE_CONTEXT_MAX];
+    ngx_str_t   name, context;
+
+    if (secret->len == 0) {
+        return NGX_OK;
+    }
+
+    name = ngx_queues_store_signature_name(&target->signature);
+    context = ngx_queues_store_headers_context(buf, root, id,
+                                               &ngx_queues_store_any_origin);
+
+    start = ngx_pnalloc(pool, name.len + 1
+                              + ngx_queues_base_seal_length(secret->len));
+    if (start == NULL) {
+        return NGX_ERROR;
+    }
+
+    end = ngx_queues_base_seal(conf->seal_keys[0], &context, secret,
+                               ngx_sprintf(start, "%V ", &name));
+    if (end == NULL) {
+        return NGX_ERROR;
+    }
+
+    target->signature = (ngx_str_t) { end - start, start };
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
+ngx_queues_store_signature_decrypt(ngx_queues_conf_push_t *conf,
+    ngx_str_t *root, ngx_str_t *id, ngx_queues_store_target_t *target,
+    ngx_str_t *secret)
+{
+    u_char     buf[NGX_QUEUES_STORE_CONTEXT_MAX];
+    ngx_str_t  name, context, text = target->signature;
+
+    (void) ngx_queues_base_word(&text, ' ', &name);
+
+    if (text.len == 0) {
+        secret->len = 0;
+        return NGX_OK;
+    }
+
+    context = ngx_queues_store_headers_context(buf, root, id,
+                                               &ngx_queues_store_any_origin);
+
+    return ngx_queues_store_target_decrypt(conf, context, text,
+                                 NGX_QUEUES_STORE_SIGNATURE_SECRET_MAX, secret);
+}
+
+
+ngx_int_t
+ngx_queues_store_target_reencrypt(ngx_queues_conf_push_t *conf, ngx_str_t *root,
+    ngx_str_t *id, ngx_queues_store_target_t *target, ngx_pool_t *pool)
+{
+    u_char     buf[NGX_QUEUES_STORE_HEADERS_MAX];
+    ngx_int_t  rc = NGX_OK;
+    ngx_str_t  plain = { 0, buf };
+
+    if (ngx_queues_store_headers_decrypt(conf, root, id, target, &plain)
+        == NGX_OK)
+    {
+        rc = ngx_queues_store_headers_encrypt(conf, root, id, target, &plain,
+                                              pool);
+    }
+
+    if (rc == NGX_OK
+        && ngx_queues_store_signature_decrypt(conf, root, id, target, &plain)
+           == NGX_OK)
+    {
+        rc = ngx_queues_store_signature_encrypt(conf, root, id, target, &plain,
+                                                pool);
+    }
+
+    ngx_queues_base_wipe(buf, sizeof(buf));
+
+    return rc;
+}
+
+
+const char *
+ngx_queues_store_target_raw_setting(ngx_queues_store_target_t *target)
+{
+    return target->attribute_headers.len ? "target.attributeHeaders"
+           : target->signature.len ? "target.signature"
+           : target->report_queue.len ? "reportQueueId" : NULL;
 }

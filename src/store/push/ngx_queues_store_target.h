@@ -3,6 +3,9 @@
  * The stored form of a push target.  Its URL is an endpoint or "location:NAME".
  * Its headers are "NAME,NAME ORIGIN CIPHERTEXT".  The ciphertext is bound to
  * the subscription and the origin, so no other destination can receive it.
+ *
+ * Its attribute headers are lines of "HEADER: ATTRIBUTE".  Its signature is
+ * "NAME", or "NAME CIPHERTEXT" with a secret that is bound to the subscription.
  */
 
 #ifndef _NGX_QUEUES_STORE_TARGET_H_INCLUDED_
@@ -15,6 +18,8 @@
 
 #define NGX_QUEUES_STORE_LOCATION     "location:"
 #define NGX_QUEUES_STORE_HEADERS_MAX  NGX_QUEUES_BASE_SEAL_MAX
+
+#define NGX_QUEUES_STORE_SIGNATURE_SECRET_MAX  256
 
 /* "org/project/queue" */
 #define NGX_QUEUES_STORE_PATH_MAX     1024
@@ -50,6 +55,33 @@ ngx_int_t ngx_queues_store_headers_encrypt(ngx_queues_conf_push_t *conf,
 ngx_int_t ngx_queues_store_headers_decrypt(ngx_queues_conf_push_t *conf,
     ngx_str_t *root, ngx_str_t *id, ngx_queues_store_target_t *target,
     ngx_str_t *lines);
+
+ngx_str_t ngx_queues_store_signature_name(ngx_str_t *signature);
+
+/* Replaces the secret in target->signature, unless the new one is empty. */
+ngx_int_t ngx_queues_store_signature_encrypt(ngx_queues_conf_push_t *conf,
+    ngx_str_t *root, ngx_str_t *id, ngx_queues_store_target_t *target,
+    ngx_str_t *secret, ngx_pool_t *pool);
+
+/*
+ * The reverse; the secret is empty if there is none.  secret->data has space
+ * for NGX_QUEUES_STORE_SIGNATURE_SECRET_MAX bytes.
+ */
+ngx_int_t ngx_queues_store_signature_decrypt(ngx_queues_conf_push_t *conf,
+    ngx_str_t *root, ngx_str_t *id, ngx_queues_store_target_t *target,
+    ngx_str_t *secret);
+
+/*
+ * Encrypts the headers and the signature's secret with the current key, so that
+ * they need no older one.  One that no key decrypts stays as it is.
+ */
+ngx_int_t ngx_queues_store_target_reencrypt(ngx_queues_conf_push_t *conf,
+    ngx_str_t *root, ngx_str_t *id, ngx_queues_store_target_t *target,
+    ngx_pool_t *pool);
+
+/* The API field of a setting that needs the format "raw"; NULL if none is set. */
+const char *ngx_queues_store_target_raw_setting(
+    ngx_queues_store_target_t *target);
 
 
 #pragma GCC visibility pop
