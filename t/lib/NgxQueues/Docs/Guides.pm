@@ -258,9 +258,11 @@ sub webhooks {
     my ($self) = @_;
 
     my @blocks = blocks('docs/guides/webhooks.md');
-    my @printed = grep { $_->{text} =~ /queueId/ } @blocks;
+    my @printed = grep { $_->{text} =~ m{queues/(?:hooks|customer-7)/messages"} && $_->{text} !~ /endpoint/ } @blocks;
     my ($send) = grep { $_->{text} =~ /endpoint\.py/ } @blocks;
     my $run = $self->dir . '/run';
+
+    $self->configure(block('docs/guides/webhooks.md', qr/^queues_signature/));
 
     # A reader waits for the delivery before checking its status.
 
@@ -279,6 +281,8 @@ END
          'three commands deliver a signed batch to print_request.py');
     like(slurp("$run/raw.txt"), qr/^webhook-signature: v1,.*^\{"type": "invoice.paid"\}$/ms,
          'and a raw body');
+    like(slurp("$run/headers.txt"), qr/^X-Acme-Event: invoice.paid\n.*^webhook-id: evt-1$/ms, 'with attributes');
+    like(slurp("$run/signed.txt"), qr/^Acme-Signature: t=\d+,s=\w{64}$/m, 'and its own signature');
     is($delivered->{status}{health}, 'healthy', 'the webhook is delivered');
     like(slurp("$run/hooks.sqlite"), qr/\{"orderId": 1\}/, 'and stored');
     is($policy->{retryPolicy}{pauseOn}[0], 410, 'the retry policy is set');
