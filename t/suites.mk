@@ -55,7 +55,7 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     pubsub/ack pubsub/dead_letter pubsub/filter pubsub/ordering pubsub/publish \
     pubsub/push pubsub/snapshots \
     push/groups push/headers push/location_request push/on push/push push/raw \
-    push/subscriptions \
+    push/subscriptions push/raw_settings \
     queen/dlq queen/metrics queen/tx queen/walkthrough \
     queues/dead_letters queues/deduplication queues/failing_jobs \
     queues/failure_reasons queues/fifo \
@@ -86,7 +86,7 @@ endif
 CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/receipts queues/waiters queues/wake_ups queues/failed_node \
     queues/mixed_jobs queues/finished queues/redrive queen/tx queen/walkthrough \
-    pubsub/snapshots pubsub/grpc_calls push/location sqs/interfaces \
+    pubsub/snapshots pubsub/grpc_calls push/location push/reports_nodes sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
     queues/job_keys queues/groups replies/nodes replies/pull backlog/same_results \
     queues/stored_history queues/failing_jobs dashboard/dashboard gates/limits)

@@ -12,13 +12,11 @@ local Reports = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Copy = require('lib.report'), require('queue.copy')
 local Delivery, Deliveries = require('push.delivery'), require('push.deliveries')
-local PushReply, Keys = require('push.reply'), require('queue.keys')
+local Keys = require('queue.keys')
 local call, match, sub = redis.call, string.match, string.sub
 
 local COLUMNS = 6                   -- of a report in the arguments
 local UNRECEIVED_INTERVAL = 60000   -- ms
-
-local MODULES = { push_settle = Delivery, push_done = Deliveries, push_reply = PushReply }
 
 local CAUSES = {
     NOQUEUE = 'the report queue was deleted',
@@ -32,7 +30,7 @@ local function parse(args)
     local count, reports = tonumber(match(args[1] or '', '^[1-9]%d?$')), {}
     local name_at = count and 2 + count * COLUMNS
 
-    if not (count and MODULES[args[name_at]]) then
+    if args[name_at] ~= 'push_settle' and args[name_at] ~= 'push_done' then
         return
     end
 
@@ -143,7 +141,7 @@ local function store(root, id, reports)
 end
 
 
--- push_report: runs push_settle, push_reply or push_done, and stores the reports of
+-- push_report: runs push_settle or push_done, and stores the reports of
 -- their deliveries.  settlement is that function's name and arguments.  is_repeat
 -- means that an earlier call may have run; push_done is never repeated.
 -- Reply: that function's, then the three results of store().
@@ -155,14 +153,15 @@ function Reports.push_report(root, args)
         return Report.wrong('push_report')
     end
 
-    local id = settlement[name == 'push_reply' and 2 or 1]
-    local reply, acknowledged = MODULES[name][name](root, settlement)
+    local id = settlement[1]
+    local settle = name == 'push_done' and Deliveries.push_done or Delivery.push_settle
+    local reply, acknowledged = settle(root, settlement)
 
     if reply.err then
         return reply
     end
 
-    if name ~= 'push_done'
+    if name == 'push_settle'
         and not complete(reports[1], Keys.subscription(root, id), reply[1], acknowledged)
     then
         reports = {}

@@ -8,6 +8,7 @@
 
 #include "../../src/store/push/ngx_queues_store_subscription.c"
 #include "../../src/store/push/ngx_queues_store_delivery.c"
+#include "../../src/store/push/ngx_queues_store_reports.c"
 #include "../../src/store/queue/ngx_queues_store_message.c"
 #include "../../src/store/queue/ngx_queues_store_queue.c"
 
@@ -39,7 +40,7 @@ fuzz_subscriptions(ngx_queues_store_subscription_t *s, ngx_uint_t n,
     ngx_uint_t                 i;
     ngx_queues_redis_reply_t  *elt;
 
-    fuzz_assert(fuzz_call.reply->nelts == from + 28 * n);
+    fuzz_assert(fuzz_call.reply->nelts == from + 34 * n);
 
     elt = fuzz_call.reply->elts + from;
 
@@ -71,7 +72,7 @@ fuzz_subscriptions(ngx_queues_store_subscription_t *s, ngx_uint_t n,
                     && s->messages == elt[20].integer
                     && fuzz_same(&s->target.body_format, &elt[27].str));
 
-        elt += 28;
+        elt += 34;
     }
 }
 
@@ -82,7 +83,7 @@ fuzz_jobs(ngx_queues_store_job_t *job, ngx_uint_t n, ngx_uint_t from)
     ngx_uint_t                 i;
     ngx_queues_redis_reply_t  *elt;
 
-    fuzz_assert(fuzz_call.reply->nelts == from + 15 * n);
+    fuzz_assert(fuzz_call.reply->nelts == from + 18 * n);
 
     elt = fuzz_call.reply->elts + from;
 
@@ -104,7 +105,7 @@ fuzz_jobs(ngx_queues_store_job_t *job, ngx_uint_t n, ngx_uint_t from)
                     && job->concurrency_limit == fuzz_unsigned(&elt[9])
                     && fuzz_same(&job->target.body_format, &elt[14].str));
 
-        elt += 15;
+        elt += 18;
     }
 }
 
@@ -425,6 +426,7 @@ fuzz_handled(u_char *operation, ngx_queues_store_claim_t *claim)
     handled.place.generation = INT64_MAX;
     handled.concurrency_limit = INT64_MAX;
     handled.messages = NGX_QUEUES_STORE_DONE_MAX * NGX_QUEUES_STORE_BATCH_MAX;
+    handled.reports.nelts = 0;
     handled.deliveries.elts = deliveries;
     handled.deliveries.nelts = NGX_QUEUES_STORE_DONE_MAX;
 
@@ -445,7 +447,7 @@ fuzz_subscription(u_char *operation)
     ngx_queues_store_once_t                once;
     ngx_queues_store_target_t              target = {
         fuzz_ref, fuzz_ref, INT64_MAX, INT64_MAX, INT64_MAX, fuzz_ref,
-        fuzz_ref, ngx_null_string
+        fuzz_ref, ngx_null_string, fuzz_ref, fuzz_ref, fuzz_ref
     };
     ngx_queues_store_subscribe_t           create = {
         .queue_ref = fuzz_ref, .id = fuzz_id, .uuid = fuzz_ref,
@@ -453,7 +455,9 @@ fuzz_subscription(u_char *operation)
         .idempotency = (*operation == 'o') ? &once : NULL
     };
     ngx_queues_store_subscription_edit_t   edit = {
-        .ref = fuzz_ref, .target = target, .paused = 1, .secret = fuzz_ref
+        .ref = fuzz_ref, .target = target, .paused = 1, .secret = fuzz_ref,
+        .old_headers = fuzz_ref, .new_headers = fuzz_ref,
+        .old_signature = fuzz_ref, .new_signature = fuzz_ref
     };
     ngx_queues_store_subscription_query_t  query = { fuzz_ref, fuzz_ref, 100 };
 

@@ -180,7 +180,7 @@ my $internal = '; for an internal service, use a location target'
 
 for (['ftp://a.example.com/', 'must begin with https://'],
      ['http://a.example.com/',
-      "must begin with https:// unless its host is localhost$internal"],
+      "must begin with https://, unless nginx has queues_push_allow_http$internal"],
      ['https://u@a.example.com/', 'must not have a user name or a password'],
      ['https://a.example.com/#', 'must not have a fragment'],
      ['https://10.0.0.1/', "must have a DNS name, not an IP address$internal"]) {

@@ -123,5 +123,5 @@ POST /v1/organizations/o/projects/p/receipts/ack
 $::auth
 --- error_code: 400
 --- response_body eval
-main::invalid('The field "target.url" must begin with https://; for an internal '
-              . 'service, use a location target (queues_push_target).', 'target.url')
+main::invalid('The field "target.url" must begin with https://, unless nginx has queues_push_allow_http; '
+              . 'for an internal service, use a location target (queues_push_target).', 'target.url')

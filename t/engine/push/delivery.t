@@ -200,7 +200,7 @@ subtest 'who may claim' => sub {
 
     f('subscription_update', "q$k", 'to', 9, 'url', 'https://new/');
     my $c = claim($k, ver => 1);
-    is("$c->{code} @{ $c->{rest} }", "2 $k $q 1 2 https://new/ 9 1 2 0 S 0   p2  ",
+    is("$c->{code} @{ $c->{rest} }", "2 $k $q 1 2 https://new/ 9 1 2 0 S 0   p2     ",
        'what has changed');
     is(counts($q), '9 0 0', 'nothing was taken');
 
@@ -282,7 +282,7 @@ subtest 'status' => sub {
 
     f('push_sync', 'w', 0);
     $r->call('HSET', "$root:s:$k", 'w', 3);
-    is(f('push_sync', 'w', 1)->[-6], 3, 'the next owner has the window');
+    is(f('push_sync', 'w', 1)->[-9], 3, 'the next owner has the window');
     none();
 };
 

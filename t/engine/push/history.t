@@ -89,7 +89,7 @@ my %do = (
 
         $job{$worker} = {} unless $renewed;
         delete $job{$worker}{$_} for splice @rest, 0, $lost;
-        while (my @j = splice @rest, 0, 15) {
+        while (my @j = splice @rest, 0, 18) {
             $job{$worker}{ $j[0] } = { fence => $j[2], ver => $j[3] };
         }
     },

@@ -51,7 +51,7 @@ sub sync_ {
     my @released = splice @rest, 0, $n;
     my %jobs;
 
-    while (my @job = splice @rest, 0, 15) { $jobs{ $job[0] } = \@job }
+    while (my @job = splice @rest, 0, 18) { $jobs{ $job[0] } = \@job }
 
     return { numbers => "$active $owned $free $renewed", next => $next,
              released => \@released, jobs => \%jobs };
@@ -70,10 +70,10 @@ subtest 'create, get, list' => sub {
                 'https://x.example/a?b', 20, 5, 7, 'a' ], 'what it is');
     is_deeply([ @$sub[12, 13] ], [ (now_s()) x 2 ], 'times');
     is_deeply([ @$sub[14 .. 22] ], [ 0, 0, 0, '', 0, '', 0, 0, 0 ], 'status');
-    is(scalar @$sub, 33, 'that is all');
+    is(scalar @$sub, 36, 'that is all');
     is(of($k, 'sec'), '0 SEALED', 'its secret');
 
-    is_deeply(f('subscription_get', $_), [ @$sub[2 .. 32] ], "get $_")
+    is_deeply(f('subscription_get', $_), [ @$sub[2 .. 35] ], "get $_")
         for "q$k", "u$k" . uuid(1);
     like(f('subscription_get', $_), qr/^QUEUES NOSUB /, "not $_")
         for 'q' . short(999), "u$k" . uuid(2), 'u' . short(999) . uuid(1), $k,
@@ -137,7 +137,7 @@ subtest 'a call that comes again' => sub {
          'another call');
     is(lifetime("$root:j:" . 'a' x 64), 86_400_000, 'for a day');
     f('subscription_delete', "q$k");
-    is_deeply(f('subscription_create', @args, 'b' x 64), [ 0, @$first[1 .. 32] ],
+    is_deeply(f('subscription_create', @args, 'b' x 64), [ 0, @$first[1 .. 35] ],
               'the same after it was deleted');
     sound('all is well');
     none();
@@ -211,7 +211,7 @@ subtest 'own, pause, resume' => sub {
     is_deeply($s->{jobs}{$a}, [ $a, of($a, 'q'), 1, 1,
                                 'https://hooks.example.com/', 30, 10, 10,
                                 '0 S1', 0, '', '',
-                                f('subscription_get', "q$a")->[4], '', '' ],
+                                f('subscription_get', "q$a")->[4], '', '', '', '', '' ],
               'what it has to know');
     sound('all is well');
 

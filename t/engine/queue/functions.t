@@ -67,7 +67,7 @@ subtest 'library' => sub {
         push_leave => 'allow-oom', push_note => 'allow-oom',
         push_renew => 'allow-oom',
         push_sync => 'allow-oom', push_claim => 'allow-oom',
-        push_settle => 'allow-oom', push_done => 'allow-oom',
+        push_settle => 'allow-oom', push_done => 'allow-oom', push_report => 'allow-oom',
         push_decline => 'allow-oom', push_offer => 'allow-oom',
         check_commands => 'no-writes', check_writes => 'allow-oom',
         check_projects => 'no-writes', mark_renew => 'allow-oom',
@@ -369,6 +369,8 @@ subtest 'rights' => sub {
                      $id, 1000, 1, "@ids") }[0, 1] ], [ 0, 4 ], 'settle');
     is_deeply(f('push_done', $k, 'w', 1, 3, '', '', $q, 1, scalar @ids, 501,
                 "@ids"), [ 0 ], 'done');
+    is_deeply(f('push_report', 1, "q$q", 0, 1, 0, 2, '{}', 'push_done', $k, 'w', 1, 3, '', '',
+                $q, 1, scalar @ids, 501, "@ids"), [ 0, 1, 0, 0 ], 'a report');
     is(f('push_sync', 'w', 0)->[1], 0, 'give it away');
     is(f('subscription_state', "q$k", 'p')->[0], 0, 'pause');
     is(f('subscription_state', "q$k", 'a')->[0], 1, 'resume');
