@@ -519,28 +519,45 @@ function History.latest(queue, totals, from, to)
 end
 
 
--- Looks back for as long as retries have waited in every sample.  Returns the time (s)
--- of the newest sample with a failed attempt, or nil; and whether the history shows that.
+-- Returns the points of a step size, the latest step, and how many steps are kept.
+local function read_steps(key, seconds)
+    local fields = try('HMGET', key, 's', 'r', seconds == 60 and 'm' or 'h')
+    local state, earlier = decode_state(fields[1], STATE), fields[3] or ''
+
+    if state and seconds == 60 then
+        return earlier .. (fields[2] or ''), state.minute, MINUTES
+    elseif state then
+        return earlier .. hour_point(state), hour_of(state.minute), HOURS
+    end
+end
+
+
+-- Looks back for as long as retries have waited in every sample, also across steps
+-- without one.  Returns the time (s) of the newest minute with a failed attempt, or nil;
+-- and false if that attempt is older than the minutes, or nothing is known.
 function History.failure_during_retries(queue)
-    local fields = try('HMGET', Keys.history(queue), 'f', 'fm')
-    local failures = decode_state(fields[1], FAILURE_STATE)
+    local key = Keys.history(queue)
+    local last = decode_state(try('HMGET', key, 'f')[1], FAILURE_STATE)
 
-    if not failures or failures.retrying == 0 then
-        return nil, failures ~= nil
-    end
+    for _, seconds in ipairs(last and last.retrying > 0 and { 60, 3600 } or {}) do
+        local points, latest, kept = read_steps(key, seconds)
+        local failures, first = read_failures(key, seconds)
+        local newest, sampled = ceil(last.minute * 60 / seconds), nil
 
-    local points = points_from(FAILURE_POINT, fields[2] or '', failures.minute, 0)
-    local step = failures.minute
+        for step = newest, max(first, newest - (kept or 0) + 1), -1 do
+            local counts = failures[step]
 
-    while points[step] and points[step][1] > 0 do
-        if points[step][2] > 0 then
-            return step * 60, true
+            sampled = sampled or not counts and points_from(POINT, points, latest, 0)
+
+            if counts and counts[1] == 0 or not counts and sampled[step] then
+                return nil, true
+            elseif counts and counts[2] > 0 then
+                return seconds == 60 and step * 60 or nil, seconds == 60
+            end
         end
-
-        step = step - 1
     end
 
-    return nil, failures.minute - step < MINUTES
+    return nil, last ~= nil
 end
 
 
@@ -549,21 +566,10 @@ end
 -- Cost: O(180).
 History.queue_history = Records.with_plan(function(_, args, queue)
     local key, seconds, reply = Keys.history(queue), tonumber(args.step), {}
-    local fields = try('HMGET', key, 's', 'r', 'm', 'h')
-    local state = decode_state(fields[1], STATE)
+    local points, latest, kept = read_steps(key, seconds)
 
-    if not state then
+    if not points then
         return reply
-    end
-
-    local points, latest, kept
-
-    if seconds == 60 then
-        points = (fields[3] or '') .. (fields[2] or '')
-        latest, kept = state.minute, MINUTES
-    else
-        points = (fields[4] or '') .. hour_point(state)
-        latest, kept = hour_of(state.minute), HOURS
     end
 
     local current, position = floor(Context.now() / 1000 / seconds), 1

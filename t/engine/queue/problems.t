@@ -145,6 +145,32 @@ scenario 'retries that wait for long' => sub {
     is(first_message(), '10 of the last 10 attempts failed.', 'earlier successes do not count');
 };
 
+for my $gap (2, 30, 240) {
+    scenario "$gap minutes without a sample" => sub {
+        fail_jobs(6, 40_000);
+        minutes(2);
+        advance(60 * $gap);
+        minutes(7);
+        is(codes(), 'jobs_failing', 'do not hide the failures before them');
+    };
+
+    scenario "a job that is postponed after $gap minutes without a sample" => sub {
+        add(1);
+        fail_next($_) for (0) x 5, 100;
+        minutes(2);
+        ack($queue, 1, receive(), token());
+        minutes(1);
+        advance(60 * $gap);
+        add(1);
+
+        my $id = receive();
+
+        f('report_failure', $queue, 1, token(), 7200, '-', $id);
+        minutes(7);
+        is(codes(), 'retrying', 'is no failure');
+    };
+}
+
 scenario 'a job that is postponed after old failures' => sub {
     add(1);
     fail_next(0) for 1 .. 6;
