@@ -1,5 +1,5 @@
 -- The measured sizes of the projects on this server, for a Redis that they share
--- with a cache: see lib/memory.lua.
+-- with a cache, and the sizes of their records of finished jobs: see lib/memory.lua.
 --
 -- A cluster has no key that the calls of all of a shard's projects can reach, so
 -- the sizes are only in Lua's memory.  Maintenance reports a project when it is
@@ -8,7 +8,7 @@
 
 local Footprint = ...
 local Lib = require('lib.lib')
-local abs = math.abs
+local abs, min = math.abs, math.min
 
 Footprint.LARGE = 262144        -- bytes
 
@@ -18,6 +18,10 @@ local SIZE_LIFETIME = 600000    -- ms; the project may have left this shard
 
 local projects = {}             -- root → { bytes, at }
 local count, total, pruned_at = 0, 0, 0
+local base                      -- the lowest total since start_growth(), or nil
+
+local finished = {}             -- root → { bytes, at } of its records
+local finished_total = 0
 
 
 local function replace(root, entry)
@@ -26,6 +30,19 @@ local function replace(root, entry)
     count = count + (entry and 1 or 0) - (old and 1 or 0)
     total = total + (entry and entry.bytes or 0) - (old and old.bytes or 0)
     projects[root] = entry
+
+    -- A project's first size is no growth.
+    if base and entry and not (old and old.bytes > 0) then
+        base = base + entry.bytes
+    end
+
+    base = base and min(base, total)
+end
+
+
+function Footprint.record_finished(root, bytes, now)
+    finished_total = finished_total + bytes - (finished[root] and finished[root].bytes or 0)
+    finished[root] = bytes ~= 0 and { bytes = bytes, at = now } or nil
 end
 
 
@@ -40,7 +57,14 @@ local function prune(now)
         if abs(now - entry.at) >= Lib.DAY then
             replace(root, nil)
         elseif abs(now - entry.at) >= SIZE_LIFETIME then
+            base = base and base - entry.bytes      -- its next size is a first one
             total, entry.bytes = total - entry.bytes, 0
+        end
+    end
+
+    for root, entry in pairs(finished) do
+        if abs(now - entry.at) >= SIZE_LIFETIME then
+            Footprint.record_finished(root, 0)
         end
     end
 end
@@ -48,6 +72,8 @@ end
 
 -- bytes is nil if the project has no resource.
 function Footprint.record(root, bytes, now)
+    prune(now)
+
     if projects[root] or count < MAX_SMALL or (bytes or 0) >= Footprint.LARGE then
         replace(root, bytes and { bytes = bytes, at = now })
     end
@@ -59,6 +85,24 @@ function Footprint.total(now, except)
     prune(now)
 
     return total - (projects[except] and projects[except].bytes or 0)
+end
+
+
+-- The bytes of all projects' records of finished jobs.
+function Footprint.finished_total(now)
+    prune(now)
+
+    return finished_total
+end
+
+
+function Footprint.start_growth() base = base or total end
+function Footprint.forget_growth() base = nil end
+
+
+-- The total from which the projects' growth counts.
+function Footprint.growth_base()
+    return base or total
 end
 
 

@@ -6,7 +6,8 @@
 -- That memory therefore counts as free only for a project with a memory limit,
 -- and only while all projects together use less than CACHE_SHARE of maxmemory.  INFO
 -- does not say how much can be evicted.  Until Redis has evicted a key, the memory
--- may be permanent data, so projects get only a small part of that share.
+-- may be permanent data, so above STEPS_SHARE, projects may grow only by a small part
+-- of that share.
 
 local Memory = ...
 local Context, Footprint = require('lib.context'), require('lib.footprint')
@@ -18,6 +19,7 @@ local ROUNDING = 1.25           -- worst case of the allocator's size classes
 local PEAK_SHARE = 1.125        -- of maxmemory, with temporary buffers
 local CACHE_SHARE = 0.25        -- of maxmemory
 local UNPROVEN_PART = 0.1       -- of that share
+local EXEMPT_CEILING = 0.8      -- exempt bytes raise no share above this
 local POLICY_LIFETIME = 5000    -- ms for which a reading of the policy is used
 local MAX_LISTED = 1000         -- projects in the reply of check_projects
 
@@ -39,6 +41,7 @@ local SHARE_USED = ' It has a volatile-* maxmemory-policy, and projects displace
 -- The bytes that projects may take from a cache; 0 without a volatile-* policy,
 -- and nil without INFO.
 local cache_share
+local is_in_reserve             -- with a cache share: Redis is above STEPS_SHARE
 local policy_read_at = 0
 local evicted_at = 0            -- when evictions were last confirmed
 
@@ -51,11 +54,25 @@ local function field(info, name)
 end
 
 
+-- Redis leaves out the buffers of the AOF and of replicas that lag.
+local function stored_bytes(info)
+    local used = field(info, 'used_memory')
+
+    return used and used - (field(info, 'mem_not_counted_for_evict') or 0)
+end
+
+
 local function read_policy(info)
     local limit = type(info) == 'string' and field(info, 'maxmemory')
 
     cache_share = limit and (find(info, '\nmaxmemory_policy:volatile-', 1, true)
                              and floor(limit * CACHE_SHARE) or 0) or nil
+    is_in_reserve = (cache_share or 0) > 0
+                    and (stored_bytes(info) or 0) >= limit * Memory.STEPS_SHARE
+
+    if not is_in_reserve then
+        Footprint.forget_growth()
+    end
 
     return limit
 end
@@ -102,18 +119,37 @@ local function has_evicted(now)
 end
 
 
--- The bytes that the call's project may still take from a cache.  Writes that
--- stop early get only their share of what all projects may take.
-local function displaceable(share)
-    local limit, now = Context.limit, Context.now()
-    local room = cache_share * (share < Memory.STEPS_SHARE and share or 1)
-                 * (has_evicted(now) and 1 or UNPROVEN_PART)
-                 - Footprint.total(now, limit.root)
-    local measured, recent = Quota.usage(room)
+local function part_of(bytes, share, exempt)
+    return exempt and min(bytes * share + exempt, bytes * EXEMPT_CEILING) or bytes * share
+end
 
-    Footprint.record(limit.root, measured, now)
 
-    return room - measured - recent
+-- The bytes that all projects together may use beside a cache.  Writes that stop
+-- early get only their share of that, and no allowance for growth.
+local function allowed_total(share, exempt, is_proven)
+    local bytes = cache_share * (is_proven and 1 or UNPROVEN_PART)
+
+    return share < Memory.STEPS_SHARE and part_of(bytes, share, exempt)
+           or min(cache_share, Footprint.growth_base() + bytes)
+end
+
+
+-- The bytes that the call's project may still take from a cache.
+local function displaceable(share, exempt)
+    local root, now = Context.limit.root, Context.now()
+    local is_proven, others = has_evicted(now), Footprint.total(now, root)
+    local measured, recent = Quota.usage(allowed_total(share, exempt, is_proven) - others)
+
+    Footprint.record(root, measured, now)
+
+    -- This follows the measurement, or earlier sends would count as growth.
+    if is_in_reserve and not is_proven then
+        Footprint.start_growth()
+    else
+        Footprint.forget_growth()
+    end
+
+    return allowed_total(share, exempt, is_proven) - others - measured - recent
 end
 
 
@@ -122,13 +158,14 @@ end
 -- Without maxmemory or without INFO, all three are infinite.  The fourth result
 -- is for Memory.is_other_project().
 -- by_copy: COPY writes them, so they do not pass through any buffer.
-function Memory.free_memory(share, by_copy)
+-- exempt: stored bytes that do not count toward a share below STEPS_SHARE.
+function Memory.free_memory(share, by_copy, exempt)
     local info = by_copy and try('INFO', 'memory')
                  or try('INFO', 'memory', 'persistence', 'replication')
     local limit = read_policy(info)
-    local used = limit and field(info, 'used_memory')
+    local stored = limit and stored_bytes(info)
 
-    if not used or limit == 0 then
+    if not stored or limit == 0 then
         return math.huge, math.huge, math.huge
     end
 
@@ -137,14 +174,11 @@ function Memory.free_memory(share, by_copy)
     local buffers = by_copy and 0 or (field(info, 'aof_enabled') or 1)
                                      + (field(info, 'repl_backlog_active') or 1)
     local copies = buffers == 0 and 1 or 2 + buffers
-
-    -- Redis leaves out the buffers of the AOF and of replicas that lag.
-    local stored = used - (field(info, 'mem_not_counted_for_evict') or 0)
     local baseline = field(info, 'used_memory_startup') or 0
 
     -- Redis evicts only between calls, so the peak holds for displaced bytes too.
     local function fitting(data, displaced)
-        local free = min(max(limit * share - data, displaced),
+        local free = min(max(part_of(limit, share, exempt) - data, displaced),
                          (limit * PEAK_SHARE - data) / copies)
 
         return max(0, floor(free / ROUNDING))
@@ -156,7 +190,7 @@ function Memory.free_memory(share, by_copy)
 
     local may_displace = Context.limit and Context.limit.memory
 
-    return fitting(stored, may_displace and displaceable(share) or 0), limit,
+    return fitting(stored, may_displace and displaceable(share, exempt) or 0), limit,
            fitting(baseline, 0), Context.limit
 end
 

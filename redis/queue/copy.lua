@@ -10,6 +10,7 @@ local Folders, Packing = require('backlog.folders'), require('backlog.packing')
 local StoredReply = require('replies.stored')
 local SendStandard = require('queue.send_standard')
 local FinishedStore = require('queue.finished_store')
+local Footprint = require('lib.footprint')
 local match, abs = string.match, math.abs
 
 local SHARE = 0.5               -- of the project's limit, maxmemory and max_size
@@ -37,7 +38,8 @@ local function take_memory(bytes)
     then
         local _
 
-        free, _, _, reader = Memory.free_memory(SHARE)
+        free, _, _, reader = Memory.free_memory(SHARE, false,
+                                                Footprint.finished_total(Context.now()))
         read_at = Context.now()
     end
 

@@ -19,6 +19,7 @@ local Project, Quota = require('lib.project'), require('lib.quota')
 local Lifetime, Report = require('lib.lifetime'), require('lib.report')
 local Admission, Keys = require('queue.admission'), require('queue.keys')
 local Memory, Records = require('lib.memory'), require('queue.records')
+local Footprint = require('lib.footprint')
 local append_pair, call, try, match = Lib.append_pair, redis.call, redis.pcall, string.match
 local max, min = math.max, math.min
 
@@ -74,10 +75,17 @@ local function read_bytes(root, field)
 end
 
 
-local function add_bytes(store, bytes)
-    call('HINCRBY', store.sizes, store.name, Lib.text(bytes))
+-- Records give way to messages, so queue/copy.lua does not count them as used memory.
+local function report_total(root, bytes)
+    Footprint.record_finished(root, max(0, bytes), Context.now())
+end
 
-    return call('HINCRBY', store.sizes, TOTAL, Lib.text(bytes))
+
+-- Returns the store's bytes.
+local function add_bytes(store, bytes)
+    report_total(store.root, call('HINCRBY', store.sizes, TOTAL, Lib.text(bytes)))
+
+    return call('HINCRBY', store.sizes, store.name, Lib.text(bytes))
 end
 
 
@@ -93,7 +101,10 @@ local function delete_all(store)
 
     if not tonumber(try('ZREM', store.ages, store.name)) or (total or 0) <= 0 then
         call('UNLINK', store.sizes, store.ages)
+        total = 0
     end
+
+    report_total(store.root, total)
 
     return bytes
 end
@@ -297,9 +308,7 @@ local function write(store, queue, all_records)
         end
     end
 
-    local is_first = call('HINCRBY', store.sizes, store.name, Lib.text(bytes)) == bytes
-
-    call('HINCRBY', store.sizes, TOTAL, Lib.text(bytes))
+    local is_first = add_bytes(store, bytes) == bytes
 
     -- Each of the keys is useless without the others.
     if call('EXISTS', store.hash, store.index) ~= (is_first and 0 or 2) then
@@ -401,7 +410,10 @@ end
 -- Drops records if Redis is crowded.  A send cannot, because a full Redis does not run it.
 -- Returns the ms until the next check.
 local function give_way(root)
-    local spare = read_bytes(root, TOTAL) - read_cap() * CROWDED_PART
+    local total = read_bytes(root, TOTAL)
+    local spare = total - read_cap() * CROWDED_PART
+
+    report_total(root, total)
 
     if maxmemory == math.huge then
         return math.huge
