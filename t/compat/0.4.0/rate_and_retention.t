@@ -25,8 +25,8 @@ my ($id) = $queue->send({ body => 'next year', delaySeconds => 365 * $DAY },
 is(scalar(() = $queue->drain(at => $old)), 2, 'it ignores the rate, but not the other options');
 is(expect($old->patch($queue->path, { maxInFlightPerGroup => 0 }), 200)->{retentionSeconds},
    400 * $DAY, 'its update keeps the retention');
-is_deeply($queue->get->{json}{rateLimit}, \%limit, 'and the limit');
-is(scalar(() = $queue->drain), 1, 'which applies again after a GetQueue');
+is(scalar(() = $queue->drain), 1, 'the limit still applies on an upgraded node');
+is_deeply($queue->get->{json}{rateLimit}, \%limit, 'and is unchanged');
 
 expect($queue->post('/messages/run-now', { messageIds => [$id] }, at => $old), 200);
 is(scalar(grep { $_->{body} eq 'next year' } $queue->drain(at => $old)), 1,

@@ -33,8 +33,9 @@ expect($current->client->post('/v1/organizations/acme/projects/shop/queues/first
                               { body => 'a', key => 'k' }), 201);
 $current->finish;
 
-is($redis->command('EVAL', $script, 1, $deadlines), 1, 'the command removes the deadlines');
-is("@{ $redis->command('KEYS', '*:jk:*') }", '', 'and the job keys');
+is($redis->command('EVAL', $script, 1, $deadlines), 'OK', 'the command succeeds');
+like("@{ $redis->command('ZRANGE', $deadlines, 0, -1) }", qr/^\S+:jk:\S+\z/,
+     'other keys keep their deadline, so that a new upgrade deletes them');
 is(create($release, 'second')->{status}, 409, 'the key is still honored');
 
 $redis->advance(25 * 3600);

@@ -68,8 +68,7 @@ for my $limit (0, 1) {
     $dead->post('/redrive', { messageIds => [$redriven] });
 
     switch_to($current);
-    $queue->counts;
-    is(state_of($queue, $done), 'acknowledged', 'after the upgrade, GetQueue restores the setting');
+    is(state_of($queue, $done), 'acknowledged', 'after the upgrade, the setting applies again');
     $queue->send($unique, { body => 'urgent', priority => 1 });
     is(bodies(@jobs = $queue->drain), 'urgent redriven unique', 'priorities and keys work');
     $queue->ack(@jobs);
