@@ -10,6 +10,7 @@ local Report, Keys = require('lib.report'), require('queue.keys')
 local Settings, Limits = require('queue.settings'), require('queue.limits')
 local Version = require('backlog.version')
 local call, try, sub, floor = redis.call, redis.pcall, string.sub, math.floor
+local guarded = Settings.guarded
 
 local PURGES_PROBED = 1000
 local MAX_DELAY = 900000            -- ms
@@ -211,6 +212,20 @@ function Records.restore_state(root, queue_id)
 end
 
 
+-- Returns what read(key) returns, after restoring copies that an older node has removed.
+local function with_copies(queue, fields, read)
+    if guarded[queue.hot] and Settings.has_copies(queue, fields) then
+        return queue.s, fields
+    end
+
+    pcall(Records.sync_copies, queue)       -- fails in a read-only function
+
+    local guard, packed, new_fields = guarded[queue.hot], read(queue.hot)
+
+    return guard and Keys.with_finished(packed, guard.keeps_finished) or packed, new_fields
+end
+
+
 -- Returns what read(key) returns for a queue's state hash, which is rebuilt
 -- if it was lost.  Checks the queue's format version.
 function Records.read_state(root, queue_id, read)
@@ -218,7 +233,16 @@ function Records.read_state(root, queue_id, read)
     local packed, fields = read(key)
 
     if packed then
-        Report.check_record(Keys.queue(root, queue_id), 'queue')
+        local settings_key = Keys.queue(root, queue_id)
+        local stored = call('HMGET', settings_key, 'v', 'rl', 'pr', 'fr')
+
+        if stored[1] and stored[1] ~= Lib.SCHEMA then
+            Report.check_record(settings_key, 'queue')
+        end
+
+        if Settings.needs_guard(unpack(stored, 2)) then
+            return with_copies(Keys.plan(root, packed), fields, read)
+        end
 
         return packed, fields
     end
@@ -281,6 +305,10 @@ function Records.find(root, ref, read)
         Report.check_record(old.settings, 'queue')
 
         local s, more = read(old.hot)
+
+        if guarded[old.hot] and s then
+            s, more = with_copies(Keys.plan(root, s), more, read)
+        end
 
         if s == old.s then
             return old, more

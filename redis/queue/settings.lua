@@ -3,7 +3,9 @@
 -- settings has the strings by name.
 --
 -- Nodes of other versions can leave a copy missing or stale, so GetQueue,
--- UpdateQueue and maintenance correct it from the settings hash.
+-- UpdateQueue and maintenance correct it from the settings hash.  Older nodes
+-- even remove the copies of rl, pr and fr, so every call that looks up a queue with
+-- one of these settings checks them.
 
 local Settings = ...
 local Lib, Report = require('lib.lib'), require('lib.report')
@@ -88,6 +90,11 @@ local STORED_EMPTY = '-'
 local FIELDS, BY_NAME, COLUMNS, ARGUMENTS, OPTIONS = { 'v', 'sl' }, {}, {}, {}, {}
 local COPIES = { 's', 'op' }        -- fields of the state hash
 local known_options, remember_options = Lib.bounded_cache(1000)
+
+-- state key → { options, keeps_finished }, only for queues with rl, pr or fr
+local guarded, remember_guarded = Lib.bounded_cache(20000)
+
+Settings.guarded = guarded
 
 for _, options in ipairs({ false, true }) do
     for _, setting in ipairs(LIST) do
@@ -232,9 +239,40 @@ function Settings.read(key, state_key)
 end
 
 
+-- Takes the values of rl, pr and fr, which may be missing.
+function Settings.needs_guard(rate, priorities, finished)
+    return (rate or '') ~= '' or priorities == '1' or (finished or '0') ~= '0'
+end
+
+
+-- Whether a guarded queue still has the copies that write_copies() last wrote.  fields
+-- is what the caller has read of the state hash; on hot paths, that includes op.
+function Settings.has_copies(queue, fields)
+    local guard = guarded[queue.hot]
+
+    if guard.keeps_finished and not queue.keeps_finished then
+        return false
+    end
+
+    for index = guard.options and type(fields) == 'table' and #fields or 0, 1, -1 do
+        if fields[index] == guard.options then
+            return true
+        end
+    end
+
+    return not guard.options or call('HGET', queue.hot, 'op') == guard.options
+end
+
+
 -- Writes the copies that differ from a record.
 function Settings.write_copies(state_key, record)
-    local stored = Lib.read_record(state_key, COPIES)
+    local stored, options = Lib.read_record(state_key, COPIES), pack_options(record)
+
+    if Settings.needs_guard(record.rl, record.pr, record.fr) then
+        remember_guarded(state_key, { options = options, keeps_finished = record.fr ~= '0' })
+    else
+        guarded[state_key] = nil
+    end
 
     for _, setting in ipairs(LIST) do
         if setting.copy then
@@ -244,7 +282,7 @@ function Settings.write_copies(state_key, record)
         end
     end
 
-    write_copy(state_key, stored, 'op', pack_options(record))
+    write_copy(state_key, stored, 'op', options)
     write_copy(state_key, stored, 's', stored.s and Keys.with_finished(stored.s, record.fr ~= '0'))
 end
 
