@@ -123,8 +123,6 @@ ngx_queues_conf_set_backlog(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 }
 
 
-/* nginx creates the directory at startup, and gives it to the worker user. */
-
 static char *
 ngx_queues_conf_backlog_directory(ngx_conf_t *cf,
     ngx_queues_conf_backlog_path_t *backlog)
@@ -239,6 +237,45 @@ ngx_queues_conf_set_backlog_path(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 }
 
 
+/*
+ * nginx does not start if it cannot create or own one of its paths, and a
+ * failing mount must not stop its other sites.  So nginx keeps this path only if
+ * the parent is missing: that is another of its paths, or a mistake.
+ */
+
+static void
+ngx_queues_conf_backlog_create(ngx_conf_t *cf,
+    ngx_queues_conf_backlog_path_t *backlog)
+{
+    ngx_err_t     err;
+    ngx_uint_t    i, kept;
+    ngx_path_t  **paths;
+
+    err = ngx_create_dir(backlog->name.data, 0700) == NGX_FILE_ERROR ? ngx_errno
+                                                                     : 0;
+    if (err == NGX_ENOENT) {
+        return;
+    }
+
+    if (err && err != NGX_EEXIST) {
+        ngx_log_error(NGX_LOG_WARN, cf->log, err,
+                      "cannot create the backlog directory \"%V\", so messages "
+                      "stay in Redis; repair its mount, or create it for the "
+                      "worker user", &backlog->name);
+    }
+
+    paths = cf->cycle->paths.elts;
+
+    for (i = 0, kept = 0; i < cf->cycle->paths.nelts; i++) {
+        if (paths[i]->data != backlog) {
+            paths[kept++] = paths[i];
+        }
+    }
+
+    cf->cycle->paths.nelts = kept;
+}
+
+
 char *
 ngx_queues_conf_init_backlog(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
@@ -259,6 +296,12 @@ ngx_queues_conf_init_backlog(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         if (rules[i].policy.disk) {
             qmcf->backlog_path->written = 1;
         }
+    }
+
+    /* "nginx -s stop" must work while the mount hangs */
+
+    if (qmcf->backlog_path && ngx_process != NGX_PROCESS_SIGNALLER) {
+        ngx_queues_conf_backlog_create(cf, qmcf->backlog_path);
     }
 
     return NGX_CONF_OK;

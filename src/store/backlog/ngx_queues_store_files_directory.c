@@ -143,6 +143,35 @@ ngx_queues_files_path_of(ngx_cycle_t *cycle)
 }
 
 
+/* As ngx_create_paths(), but an error here would end the master in a reload. */
+
+static void
+ngx_queues_files_set_owner(ngx_cycle_t *cycle, const char *path)
+{
+    ngx_file_info_t   info;
+    ngx_core_conf_t  *ccf;
+
+    ccf = (ngx_core_conf_t *) ngx_get_conf(cycle->conf_ctx, ngx_core_module);
+
+    if (ccf->user == (ngx_uid_t) NGX_CONF_UNSET_UINT) {
+        return;
+    }
+
+    if (ngx_file_info(path, &info) == NGX_FILE_ERROR
+        || (info.st_uid != ccf->user && chown(path, ccf->user, -1) == -1)
+        || ((info.st_mode & S_IRWXU) != S_IRWXU
+            && chmod(path, info.st_mode | S_IRWXU) == -1))
+    {
+        /* the log of the other warnings that "nginx -t" prints */
+
+        ngx_log_error(NGX_LOG_WARN, cycle->old_cycle->log, ngx_errno,
+                      "cannot give the backlog directory \"%s\" to the worker "
+                      "user; run \"queuectl doctor\" to check that the workers "
+                      "can use it", path);
+    }
+}
+
+
 void
 ngx_queues_files_prepare(ngx_cycle_t *cycle)
 {
@@ -162,7 +191,13 @@ ngx_queues_files_prepare(ngx_cycle_t *cycle)
         ngx_memzero(ngx_queues_files_id, sizeof(ngx_queues_files_id));
     }
 
-    if (conf == NULL || ngx_test_config) {
+    if (conf == NULL) {
+        return;
+    }
+
+    ngx_queues_files_set_owner(cycle, (char *) conf->name.data);
+
+    if (ngx_test_config) {
         return;
     }
 
@@ -240,8 +275,9 @@ ngx_queues_files_init(ngx_cycle_t *cycle)
 
     if (ngx_queues_conf_backlog_path() == NULL) {
         ngx_queues_stat_node->backlog_measured = 0;
-        ngx_memzero(ngx_queues_stat_node->backlog_faults,
-                    sizeof(ngx_queues_stat_node->backlog_faults));
+        ngx_memzero(ngx_queues_stat_node->faults,
+                    NGX_QUEUES_STAT_FAULT_DIRECTORIES
+                    * sizeof(ngx_queues_stat_fault_t));
         return;
     }
 
