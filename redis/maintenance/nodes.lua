@@ -8,7 +8,7 @@
 -- The hash ngxq:{ngxq:known}:nodes:DIRECTORY has the field clock, "time real-time
 -- adopted", and a field for each token, with these times:
 --
--- joined     Its first call, or the first after Redis had lost some
+-- joined     Its first call, or the first after Redis had lost some; 0 if it was excused
 -- called     Its last call
 -- issued     The last stamp that it was given
 -- written    The last stamp that it has synced, or 0
@@ -99,7 +99,7 @@ local function renew(state, token, written)
     end
 
     -- A new node, or a Redis that has lost writes, needs a new proof.
-    if not own or written > own.issued then
+    if not own or own.joined == 0 or written > own.issued then
         own = own or parse('')
         own.joined = now
     end
@@ -164,16 +164,36 @@ local function count_unseen(state, own, adopts)
 end
 
 
+-- Without message files there is nothing to protect, so an unknown write is recorded as a
+-- stopped node's.  This happens once: a token that advances again is another deployment's.
+local function excuse(state, token)
+    local node = state.nodes[token]
+
+    if node and (node.joined == 0 or node.retired > 0) then
+        return false
+    end
+
+    node = parse('')
+    node.called, node.issued = state.now, state.stamps[token]
+    state.nodes[token], state.adopted = node, state.now
+    write(state.key, token, node)
+
+    return true
+end
+
+
 -- A file that is only a little ahead can come from a failover.  It is accepted once it
 -- has stopped.
-local function count_foreign(state, adopts)
+local function count_foreign(state, adopts, is_empty)
     for token, stamp in pairs(state.stamps) do
         local lead = stamp - (state.nodes[token] and state.nodes[token].issued or 0)
 
         if lead > CACHED and adopts then
             drop(state, token)
         elseif lead > CACHED then
-            state.foreign = state.foreign + 1
+            if not (is_empty and excuse(state, token)) then
+                state.foreign = state.foreign + 1
+            end
         elseif lead > 0 and state.now - stamp < PROOF then
             state.has_doubt = true
         end
@@ -208,7 +228,8 @@ end
 
 -- nodes_compare: renews the caller's token, and compares the others with its files.
 -- written is the last stamp that it has synced, or 0.  With adopt, it first retires
--- the foreign tokens, and the unseen ones that have stopped.
+-- the foreign tokens, and the unseen ones that have stopped.  is_empty means that the
+-- directory has no message files.
 -- The reply's stamp is the one to write next, or 0 if the caller needs a new token.
 -- Cost: O(tokens).
 function Nodes.nodes_compare(key, args)
@@ -220,7 +241,7 @@ function Nodes.nodes_compare(key, args)
     end
 
     count_unseen(state, own, args.adopt)
-    count_foreign(state, args.adopt)
+    count_foreign(state, args.adopt, args.is_empty)
 
     local is_sound = state.unseen + state.foreign == 0 and not state.has_doubt
     local wait = min(args.keep, PROOF)

@@ -20,6 +20,7 @@ typedef struct {
     uint64_t                     writing;   /* the stamp; 0: none */
     uint64_t                     previous;  /* the last one that was written */
     ngx_uint_t                   calls;
+    ngx_uint_t                   surveys;   /* it also looks for folders */
 } ngx_queues_nodes_round_t;
 
 
@@ -35,6 +36,7 @@ typedef struct {
     uint64_t                     written;
     uint64_t                     keep;      /* ms */
     ngx_uint_t                   adopt;
+    ngx_uint_t                   is_empty;
     ngx_queues_list_t            files;     /* ngx_queues_nodes_file_t */
 } ngx_queues_nodes_args_t;
 
@@ -47,6 +49,7 @@ typedef struct {
 
 
 static ngx_int_t ngx_queues_nodes_begin(ngx_queues_nodes_round_t *round);
+static ngx_int_t ngx_queues_nodes_list(ngx_queues_nodes_round_t *round);
 
 
 static ngx_str_t  ngx_queues_nodes_key = ngx_string(NGX_QUEUES_STORE_KNOWN);
@@ -61,6 +64,7 @@ static const ngx_queues_function_t  ngx_queues_nodes_function = {
         ngx_queues_column(ngx_queues_nodes_args_t, written, UINT),
         ngx_queues_column(ngx_queues_nodes_args_t, keep, UINT),
         ngx_queues_column(ngx_queues_nodes_args_t, adopt, FLAG),
+        ngx_queues_column(ngx_queues_nodes_args_t, is_empty, FLAG),
         ngx_queues_column_rows(ngx_queues_nodes_args_t, files, ROWS,
             ngx_queues_columns(
                 ngx_queues_column(ngx_queues_nodes_file_t, token, TEXT),
@@ -256,6 +260,16 @@ ngx_queues_nodes_replied(void *data, ngx_queues_store_result_t *result)
         return;
     }
 
+    /* a directory without messages needs no adoption */
+
+    if (reply->verdict.foreign && !round->surveys) {
+        round->surveys = 1;
+
+        if (ngx_queues_nodes_list(round) == NGX_OK) {
+            return;
+        }
+    }
+
     reply->verdict.problem = NULL;
 
     ngx_queues_nodes_note_retired(&reply->retired);
@@ -318,6 +332,7 @@ ngx_queues_nodes_listed(void *data, ngx_queues_file_t *result, ngx_uint_t n)
     args.written = ngx_max(volume->written, round->writing);
     args.keep = ngx_queues_conf_backlog_path()->keep;
     args.adopt = (round->action == NGX_QUEUES_NODES_ADOPT);
+    args.is_empty = listing->is_empty;
     args.files = (ngx_queues_list_t) { files, listing->n };
 
     if (ngx_queues_store_invoke(&ngx_queues_nodes_function,
@@ -335,8 +350,9 @@ ngx_queues_nodes_list(ngx_queues_nodes_round_t *round)
 {
     return ngx_queues_files_submit(NGX_QUEUES_FILES_LIST,
                                    NGX_QUEUES_TOKENS_FOLDER,
-                                   ngx_queues_tokens_list, NULL,
-                                   sizeof(ngx_queues_tokens_listing_t),
+                                   round->surveys ? ngx_queues_tokens_survey
+                                                  : ngx_queues_tokens_list,
+                                   NULL, sizeof(ngx_queues_tokens_listing_t),
                                    ngx_queues_nodes_listed, round);
 }
 

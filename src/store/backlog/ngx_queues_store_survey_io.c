@@ -325,6 +325,30 @@ ngx_queues_survey_list(ngx_queues_files_task_t *task, ngx_fd_t directory)
 }
 
 
+ngx_uint_t
+ngx_queues_survey_is_empty(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    ngx_int_t                 rc;
+    ngx_queues_survey_walk_t  walk = { .task = task, .directory = directory };
+
+    walk.batch = calloc(1, ngx_queues_survey_batch_size(NGX_QUEUES_SURVEY_BATCH));
+
+    if (walk.batch == NULL) {
+        (void) ngx_queues_files_io_error(task);
+        return 0;
+    }
+
+    do {
+        walk.visits = 0;
+        rc = ngx_queues_survey_walk(&walk, NGX_QUEUES_SURVEY_ORGANIZATIONS);
+    } while (rc == NGX_OK && walk.batch->n == 0);
+
+    ngx_free(walk.batch);
+
+    return rc == NGX_DECLINED;
+}
+
+
 /* Returns NULL if the folder does not exist, and after it has set an error. */
 
 static DIR *

@@ -36,6 +36,10 @@ ngx_queues_survey_batch_t *ngx_queues_survey_single(
  */
 void ngx_queues_survey_list(ngx_queues_files_task_t *task, ngx_fd_t directory);
 
+/* Whether the directory has no folder.  The task can have any state. */
+ngx_uint_t ngx_queues_survey_is_empty(ngx_queues_files_task_t *task,
+    ngx_fd_t directory);
+
 /* Sets the bytes of the only folder, or drops it if it does not exist. */
 void ngx_queues_survey_measure(ngx_queues_files_task_t *task, ngx_fd_t directory);
 

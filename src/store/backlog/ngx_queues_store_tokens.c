@@ -3,6 +3,7 @@
 
 #include "ngx_queues_store_tokens.h"
 #include "ngx_queues_store_files_io.h"
+#include "ngx_queues_store_survey_io.h"
 
 
 /* a fixed length, so that a renewal needs no free space and no truncation */
@@ -219,4 +220,15 @@ ngx_queues_tokens_list(ngx_queues_files_task_t *task, ngx_fd_t directory)
     }
 
     (void) closedir(dir);
+}
+
+
+void
+ngx_queues_tokens_survey(ngx_queues_files_task_t *task, ngx_fd_t directory)
+{
+    ngx_queues_tokens_listing_t *listing = ngx_queues_files_state(task);
+
+    ngx_queues_tokens_list(task, directory);
+
+    listing->is_empty = ngx_queues_survey_is_empty(task, directory);
 }

@@ -38,6 +38,7 @@ typedef struct {
 
 
 typedef struct {
+    ngx_uint_t          is_empty;   /* the directory is known to have no folder */
     ngx_uint_t          n;
     ngx_queues_token_t  tokens[NGX_QUEUES_TOKENS_LISTED];
 } ngx_queues_tokens_listing_t;
@@ -55,6 +56,9 @@ ngx_uint_t ngx_queues_token_is_present(ngx_queues_files_task_t *task,
 /* The work of two tasks, whose states are a renewal and a listing. */
 void ngx_queues_tokens_renew(ngx_queues_files_task_t *task, ngx_fd_t directory);
 void ngx_queues_tokens_list(ngx_queues_files_task_t *task, ngx_fd_t directory);
+
+/* A listing that also sets is_empty. */
+void ngx_queues_tokens_survey(ngx_queues_files_task_t *task, ngx_fd_t directory);
 
 
 #pragma GCC visibility pop

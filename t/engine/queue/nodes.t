@@ -31,7 +31,7 @@ sub compare {
 
     my ($stamp, @reply) = @{ $r->call('FCALL', "${lib}_nodes_compare", 1,
         'ngxq:{ngxq:known}', '0a1b2c3d', @$node{qw(token written)}, 1000 * $node->{keep},
-        $adopts // 0, %{ $node->{directory} }) };
+        $adopts // 0, $node->{is_empty} // 0, %{ $node->{directory} }) };
 
     $r->call('SELECT', 0);
 
@@ -189,6 +189,31 @@ scenario 'a restored Redis' => sub {
 
     $r->call('FLUSHALL');
     is(run(5, $node), 'foreign', 'so does an empty Redis');
+};
+
+scenario 'a directory without message files' => sub {
+    my ($directory) = @_;
+    my @nodes = map { node($directory, keep => 0, is_empty => 1) } 1, 2;
+
+    run(20, @nodes);
+    save_data();
+    run(70, @nodes);
+    restore_data();
+    is(run(30, @nodes), 'removes, removes', 'a restored Redis needs no adoption');
+
+    $r->call('FLUSHALL');
+    unlike(run(5, @nodes), qr/foreign|removes/, 'nor does an empty one');
+    $_->{is_empty} = 0 for @nodes;
+    is(run(750, @nodes), 'removes, removes', 'also when files arrive later');
+    is(scalar keys %$directory, 2, 'the former tokens are removed');
+};
+
+scenario 'two deployments in a directory without message files' => sub {
+    my ($directory) = @_;
+    my @nodes = map { node($directory, is_empty => 1, database => $_) } 0, 1;
+
+    is(ever_removes(700, @nodes), 0, 'neither removes');
+    is(run(5, @nodes), 'foreign, foreign', 'both report it');
 };
 
 scenario 'a failover that loses 30 s' => sub {
