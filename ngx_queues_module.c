@@ -6,12 +6,14 @@
  */
 
 #include "src/conf/ngx_queues_conf.h"
+#include "src/conf/ngx_queues_conf_shared.h"
 #include "src/auth/ngx_queues_auth.h"
 #include "src/auth/ngx_queues_auth_oidc.h"
 #include "src/stat/ngx_queues_stat_metrics.h"
 #include "src/redis/checks/ngx_queues_redis_findings.h"
 #include "src/redis/durability/ngx_queues_redis_durability.h"
 #include "src/store/backlog/ngx_queues_store_unpack.h"
+#include "src/store/maintenance/ngx_queues_store_agreement.h"
 #include "src/store/maintenance/ngx_queues_store_maintain.h"
 #include "src/http/ngx_queues_http.h"
 #include "src/api/core/ngx_queues_api_operations.h"
@@ -251,12 +253,13 @@ ngx_queues_postconfiguration(ngx_conf_t *cf)
         || ngx_queues_api_schedules_check(cf, qmcf) != NGX_OK
         || ngx_queues_api_operations(cf, qmcf) != NGX_OK
         || ngx_queues_stat_add_zone(cf, qmcf) != NGX_OK
-        || ngx_queues_auth_load(cf, qmcf) != NGX_OK)
+        || ngx_queues_auth_load(cf, qmcf) != NGX_OK
+        || ngx_queues_auth_oidc_load(cf, qmcf) != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    return ngx_queues_auth_oidc_load(cf, qmcf);
+    return ngx_queues_conf_share_finish(cf, qmcf);
 }
 
 
@@ -301,6 +304,7 @@ ngx_queues_init_process(ngx_cycle_t *cycle)
 
     ngx_queues_stat_begin(qmcf);
     ngx_queues_files_init(cycle);
+    ngx_queues_agreement_init(cycle, qmcf);
 
     if (ngx_queues_http_wait_init(cycle, ngx_queues_store_wake_next) != NGX_OK
         || ngx_queues_store_maintain_init(cycle, qmcf->history) != NGX_OK

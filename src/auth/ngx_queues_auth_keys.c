@@ -1,5 +1,6 @@
 
 #include "ngx_queues_auth_keys.h"
+#include "../conf/ngx_queues_conf_shared.h"
 
 
 #define NGX_QUEUES_AUTH_FILE_MAX    (16 * 1024 * 1024)
@@ -42,6 +43,7 @@ ngx_queues_auth_keys_t *
 ngx_queues_auth_keys_load(ngx_conf_t *cf, ngx_str_t *file,
     ngx_queues_auth_keys_e kind)
 {
+    uint32_t                 id = 0;
     ngx_str_t                text, line;
     ngx_uint_t               i, lineno;
     ngx_queues_auth_key_t   *key;
@@ -105,9 +107,14 @@ ngx_queues_auth_keys_load(ngx_conf_t *cf, ngx_str_t *file,
         }
 
         key[i].principal.grants = &key[i].grant;
+
+        id = 31 * id + ngx_queues_shared_id(&key[i].id);
+        id = 31 * id + ngx_queues_shared_id(&key[i].grant.permissions);
+        id = 31 * id + ngx_queues_shared_id(&key[i].grant.resources);
     }
 
-    return keys;
+    return ngx_queues_conf_share(cf, keys->format->directive, id) == NGX_OK
+           ? keys : NULL;
 }
 
 

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_auth_oidc.h"
+#include "../conf/ngx_queues_conf_shared.h"
 #include "../base/jwt/ngx_queues_base_oidc_cache.h"
 #include "../base/crypto/ngx_queues_base_wipe.h"
 
@@ -59,6 +60,16 @@ ngx_queues_auth_oidc_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 
     for (i = 0; i < qmcf->oidc.key_files->nelts; i++) {
         if (ngx_queues_auth_oidc_file(cf, oidc, &file[i]) != NGX_OK) {
+            return NGX_ERROR;
+        }
+    }
+
+    for (i = 0; i < oidc->keys->nkeys; i++) {
+        if (ngx_queues_conf_share(cf, "queues_oidc_key",
+                                  ngx_murmur_hash2(oidc->keys->keys[i].kid,
+                                                NGX_QUEUES_BASE_OIDC_KID_LEN))
+            != NGX_OK)
+        {
             return NGX_ERROR;
         }
     }

@@ -98,6 +98,8 @@ typedef struct {
 
     ngx_flag_t                      history;
 
+    ngx_array_t                     shared_settings;   /* by all nodes */
+
     ngx_str_t                       zone_name;
     size_t                          zone_size;
     void                           *zone;          /* of src/stat */

@@ -31,6 +31,13 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "restore the replicas, or run \"CONFIG SET min-replicas-to-write 0\" "
         "and use \"queues_redis_replicas\"" },
 
+    [NGX_QUEUES_CHECK_REDIS_FULL] = {
+        ngx_string("redis_full"), NGX_QUEUES_LEVEL_ERROR,
+        "this node keeps rejecting sends, because Redis has too little free "
+        "memory; \"queues_enqueue\" stops at 90% of maxmemory",
+        "drain or purge queues, or raise maxmemory; beside a cache, give the "
+        "project a \"queues_project_limit\"" },
+
     [NGX_QUEUES_CHECK_PROJECT_FULL] = {
         ngx_string("project_full"), NGX_QUEUES_LEVEL_ERROR,
         "this node rejects sends, because the project has reached its limit",
@@ -55,6 +62,13 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "mount the same directory at \"queues_backlog_path\" on every node, "
         "and check its disk, its free space and inodes, and the worker user's "
         "access" },
+
+    [NGX_QUEUES_CHECK_BACKLOG_MISMATCH] = {
+        ngx_string("backlog_mismatch"), NGX_QUEUES_LEVEL_ERROR,
+        "the nodes do not have the same directory, so one cannot read the "
+        "messages that the other writes to disk",
+        "mount one directory at \"queues_backlog_path\" on every node; if one "
+        "of them already has message files, use that one" },
 
     [NGX_QUEUES_CHECK_BACKLOG_UNSHARED] = {
         ngx_string("backlog_unshared"), NGX_QUEUES_LEVEL_ERROR,
@@ -93,6 +107,28 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "the disk does not keep up, so a machine crash can lose more than "
         "the last second of sends",
         "move the AOF to a faster disk, or reduce other I/O" },
+
+    [NGX_QUEUES_CHECK_QUEUE_FULL] = {
+        ngx_string("queue_full"), NGX_QUEUES_LEVEL_WARN,
+        "this node keeps rejecting sends, because a queue of the project has "
+        "reached its maxBacklog",
+        "find it with \"queuectl queues list\", and drain it or raise its "
+        "limit; if that is intended, add \"queues_redis_accept queue_full;\"" },
+
+    [NGX_QUEUES_CHECK_SECRET_MISMATCH] = {
+        ngx_string("secret_mismatch"), NGX_QUEUES_LEVEL_WARN,
+        "one node signs with a secret that the other lacks, so acks through "
+        "the other fail, and it cannot decrypt stored secrets",
+        "give every node one file with all of their secrets, and reload nginx; "
+        "for separate sites on one Redis, add \"queues_redis_accept "
+        "secret_mismatch;\"" },
+
+    [NGX_QUEUES_CHECK_CONFIG_MISMATCH] = {
+        ngx_string("config_mismatch"), NGX_QUEUES_LEVEL_WARN,
+        "the outcome of a request can depend on the node that handles it",
+        "give every node the same directives and key files, and reload nginx; "
+        "if the difference is intended, add \"queues_redis_accept "
+        "config_mismatch;\"" },
 
     [NGX_QUEUES_CHECK_BACKLOG_FULL] = {
         ngx_string("backlog_full"), NGX_QUEUES_LEVEL_WARN,

@@ -17,16 +17,21 @@ typedef enum {
     NGX_QUEUES_CHECK_SENDS_PAUSED,
     NGX_QUEUES_CHECK_MISSING_COMMANDS,
     NGX_QUEUES_CHECK_WRITES_REJECTED,
+    NGX_QUEUES_CHECK_REDIS_FULL,
     NGX_QUEUES_CHECK_PROJECT_FULL,
     NGX_QUEUES_CHECK_DATA_LOSS,
     NGX_QUEUES_CHECK_DECLARATION_FAILING,
     NGX_QUEUES_CHECK_BACKLOG_PATH,
+    NGX_QUEUES_CHECK_BACKLOG_MISMATCH,
     NGX_QUEUES_CHECK_BACKLOG_UNSHARED,
     NGX_QUEUES_CHECK_BACKLOG_FOREIGN,
     NGX_QUEUES_CHECK_BACKLOG_LOSS,
     NGX_QUEUES_CHECK_DISK_ERROR,
     NGX_QUEUES_CHECK_SLOW_DISK,
 
+    NGX_QUEUES_CHECK_QUEUE_FULL,
+    NGX_QUEUES_CHECK_SECRET_MISMATCH,
+    NGX_QUEUES_CHECK_CONFIG_MISMATCH,
     NGX_QUEUES_CHECK_BACKLOG_FULL,
     NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN,
     NGX_QUEUES_CHECK_SCHEDULE_IGNORED,
@@ -91,13 +96,26 @@ typedef struct {
 /* for sets of checks, which are uint64_t */
 #define ngx_queues_check_bit(check)  ((uint64_t) 1 << (check))
 
-#define NGX_QUEUES_CHECKS_OF_BACKLOG                                          \
-    (ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_PATH)                      \
+/* those that are about the whole node, and need no inspection of a shard */
+#define NGX_QUEUES_CHECKS_OF_NODE                                             \
+    (ngx_queues_check_bit(NGX_QUEUES_CHECK_REDIS_FULL)                        \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_PROJECT_FULL)                    \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_DATA_LOSS)                       \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_DECLARATION_FAILING)             \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_PATH)                    \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_MISMATCH)                \
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_UNSHARED)                \
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_FOREIGN)                 \
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_LOSS)                    \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_QUEUE_FULL)                      \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_SECRET_MISMATCH)                 \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_CONFIG_MISMATCH)                 \
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_FULL)                    \
-     | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN))
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN)               \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_SCHEDULE_IGNORED)                \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_REPLICA_WAIT)                 \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_TLS_UNVERIFIED)                  \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_REMOVED_PARAMETER))
 
 #define ngx_queues_check_accepted(redis, check)                               \
     ((redis)->accepted & ngx_queues_check_bit(check))

@@ -189,7 +189,7 @@ typedef struct {
 } ngx_queues_stat_worker_t;
 
 
-/* the causes of the backlog's findings, which begin and end separately */
+/* the causes of a node's findings, which begin and end separately */
 typedef enum {
     NGX_QUEUES_STAT_FAULT_ID = 0,
     NGX_QUEUES_STAT_FAULT_SPACE,
@@ -206,6 +206,11 @@ typedef enum {
     NGX_QUEUES_STAT_FAULT_MISSING,
     NGX_QUEUES_STAT_FAULT_FULL,
     NGX_QUEUES_STAT_FAULT_FORGOTTEN,
+
+    /* differences between nodes; the others need a backlog directory */
+    NGX_QUEUES_STAT_FAULT_DIRECTORIES,
+    NGX_QUEUES_STAT_FAULT_SECRETS,
+    NGX_QUEUES_STAT_FAULT_SETTINGS,
     NGX_QUEUES_STAT_NFAULTS
 } ngx_queues_stat_fault_e;
 
@@ -256,7 +261,7 @@ typedef struct {
     off_t                         backlog_free;     /* bytes */
     off_t                         backlog_inodes;   /* free; -1: no limit */
     ngx_uint_t                    backlog_measured; /* backlog_free is known */
-    ngx_queues_stat_fault_t       backlog_faults[NGX_QUEUES_STAT_NFAULTS];
+    ngx_queues_stat_fault_t       faults[NGX_QUEUES_STAT_NFAULTS];
     ngx_queues_stat_volume_t      volume;
 
     ngx_queues_stat_fault_t       ignored_schedule;

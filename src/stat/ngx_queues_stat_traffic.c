@@ -261,9 +261,24 @@ ngx_queues_traffic_read(ngx_queues_conf_main_t *qmcf,
 }
 
 
+static u_char *
+ngx_queues_traffic_print_limit(u_char *p, u_char *last, u_char *project)
+{
+    u_char                            text[NGX_QUEUES_CONF_ROOT_MAX];
+    ngx_str_t                         root = { 0, text };
+    ngx_queues_conf_project_limit_t  *limit;
+
+    root.len = ngx_snprintf(text, sizeof(text), "ngxq:{%s}", project) - text;
+    limit = ngx_queues_conf_project_limit(&root);
+
+    return (limit && limit->memory)
+           ? ngx_slprintf(p, last, " (memory=%O)", limit->memory) : p;
+}
+
+
 u_char *
-ngx_queues_traffic_full_projects(ngx_queues_conf_main_t *qmcf, u_char *buf,
-    size_t size)
+ngx_queues_traffic_rejections(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_cause_e cause, u_char *buf, size_t size)
 {
     ngx_queues_traffic_table_t *table = qmcf->traffic;
 
@@ -279,7 +294,7 @@ ngx_queues_traffic_full_projects(ngx_queues_conf_main_t *qmcf, u_char *buf,
     for (i = 0; i < NGX_QUEUES_TRAFFIC_SLOTS; i++) {
         slot = &table->slots[i];
 
-        if (slot->series.cause != NGX_QUEUES_CAUSE_PROJECT_FULL
+        if (slot->series.cause != cause
             || ngx_queues_series_state(&slot->series, ngx_time())
                != NGX_QUEUES_SERIES_FAILING)
         {
@@ -291,6 +306,12 @@ ngx_queues_traffic_full_projects(ngx_queues_conf_main_t *qmcf, u_char *buf,
         if (ngx_strstr(buf, quoted) == NULL) {
             p = ngx_slprintf(p, buf + size - 1, "%s%s", p == buf ? "" : ", ",
                              quoted);
+
+            if (cause == NGX_QUEUES_CAUSE_PROJECT_FULL) {
+                p = ngx_queues_traffic_print_limit(p, buf + size - 1,
+                                                   slot->project);
+            }
+
             *p = '\0';
         }
     }

@@ -59,9 +59,9 @@ void ngx_queues_traffic_succeed(ngx_queues_conf_main_t *qmcf,
 ngx_queues_series_state_e ngx_queues_traffic_read(ngx_queues_conf_main_t *qmcf,
     ngx_queues_traffic_key_t *key, ngx_queues_traffic_t *copy);
 
-/* Lists the projects that reject sends at their limit.  NULL if none does. */
-u_char *ngx_queues_traffic_full_projects(ngx_queues_conf_main_t *qmcf,
-    u_char *buf, size_t size);
+/* Lists the projects that keep rejecting sends for this cause, or NULL. */
+u_char *ngx_queues_traffic_rejections(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_cause_e cause, u_char *buf, size_t size);
 
 
 #pragma GCC visibility pop

@@ -78,7 +78,8 @@ $redis->start;
 wait_for { $dead->get->{status} == 200 };
 is_deeply([ map { $_->{body} } consume_all($dead) ], \@BODIES,
           'a restored backup has its messages');
-ok((wait_for { backlog_findings($server) eq 'backlog_foreign' }), 'and is reported');
+ok((wait_for { backlog_findings($server) eq 'backlog_mismatch backlog_foreign' }),
+   "and is reported, as is the other node's directory");
 wait_for { adopt($server) };
 
 $server->client->delete($_->path) for $queue, $dead;

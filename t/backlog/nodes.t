@@ -67,8 +67,8 @@ is(doctors(), '0 0', 'a sound setup');
 
 subtest 'a node with an empty volume' => sub {
     restart($nodes[1], backlog(temp_dir() . '/empty'));
-    reports('none, backlog_path', 'reports it');
-    is(doctors(), '0 1', 'and so does doctor');
+    reports('backlog_mismatch, backlog_path backlog_mismatch', 'both nodes report it');
+    is(doctors(), '1 1', 'and so does doctor');
 
     my @subscriptions = map { $push->subscribe(queue => queue()->add(qw/a1 a2/)) } 1 .. 8;
 

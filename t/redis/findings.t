@@ -226,7 +226,7 @@ sub relayed_node {
         POSIX::_exit(0);
     }
 
-    my $node = NgxQueues::Server->new(redis => 0, accept => '', http =>
+    my $node = NgxQueues::Server->new(node_of => $server, redis => 0, accept => '', http =>
         'queues_redis 127.0.0.1:' . $listener->sockport . ';');
 
     return ($node, $pid);

@@ -189,11 +189,14 @@ sub send_while_impaired {
     my $other = 1 - $node;
     my $before = files_written($other);
 
+    # An empty mount point gets an id of its own.
+    my @mismatch = $fault ? () : 'backlog_mismatch';
+
     progress("node $node: $state");
     send_webhooks($PER_STEP, $fault);
-    expect_findings($node, 'backlog_path', "reports that $state");
+    expect_findings($node, join(' ', 'backlog_path', @mismatch), "reports that $state");
     send_webhooks($PER_STEP);
-    expect_findings($other, '', 'is not affected');
+    expect_findings($other, "@mismatch", 'has no fault of its own');
 
     return cmp_ok(files_written($other), '>', $before, "node $other: writes files");
 }

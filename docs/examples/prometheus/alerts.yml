@@ -215,7 +215,7 @@ groups:
           description: "Redis may reject writes, and a crash loses messages. Check the disk and the Redis log."
 
       - alert: QueuesRedisRejectsRequests
-        expr: queues_redis_risk{check=~"sends_paused|missing_commands|writes_rejected|project_full"} == 1
+        expr: queues_redis_risk{check=~"sends_paused|missing_commands|writes_rejected|redis_full|project_full"} == 1
         for: 1m
         labels:
           severity: critical
@@ -225,7 +225,7 @@ groups:
 
       # Every other check, except the notes and those with a rule of their own.
       - alert: QueuesRedisRisk
-        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|project_full|data_loss|declaration_failing|backlog_path|backlog_unshared|backlog_foreign|backlog_loss|backlog_full|backlog_forgotten|disk_error|eviction|shared_cache|partial_wait|min_replicas|low_quorum"} == 1
+        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|redis_full|project_full|data_loss|declaration_failing|backlog_path|backlog_unshared|backlog_foreign|backlog_loss|backlog_full|backlog_forgotten|disk_error|eviction|shared_cache|partial_wait|min_replicas|low_quorum"} == 1
         for: 2m
         labels:
           severity: warning

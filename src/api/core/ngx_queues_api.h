@@ -283,6 +283,8 @@ struct ngx_queues_api_s {
 
     unsigned                      is_unsigned:1;  /* despite verify= */
     unsigned                      is_rejected:1;  /* and counted as such */
+    unsigned                      cause:4;        /* ngx_queues_cause_e of a
+                                                     store's error */
 };
 
 

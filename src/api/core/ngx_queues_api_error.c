@@ -124,6 +124,8 @@ void
 ngx_queues_api_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
+    api->cause = ngx_queues_api_send_cause(result);
+
     if (result->detail.len) {
         ngx_queues_api_error(api, ngx_queues_api_detailed_error(result->code),
                              NULL, "%V", &result->detail);

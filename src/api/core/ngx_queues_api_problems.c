@@ -43,7 +43,15 @@ static const ngx_queues_store_problem_t  ngx_queues_problems_of_sends[] = {
     [NGX_QUEUES_CAUSE_PROJECT_FULL] = ngx_queues_problem("project_full",
         "Project is full", ERROR, FIRST, "were rejected",
         "Drain or purge the project's largest queues, or raise "
-        "\"queues_project_limit\".")
+        "\"queues_project_limit\"."),
+
+    [NGX_QUEUES_CAUSE_QUEUE_FULL] = ngx_queues_problem("sends_rejected",
+        "Sends are rejected", ERROR, LAST, "were rejected",
+        "Make room in the queue. The senders must send those messages again."),
+
+    [NGX_QUEUES_CAUSE_REDIS_FULL] = ngx_queues_problem("sends_rejected",
+        "Sends are rejected", ERROR, LAST, "were rejected",
+        "Make room in Redis. The senders must send those messages again.")
 };
 
 static const ngx_queues_store_problem_t  ngx_queues_problem_recent =

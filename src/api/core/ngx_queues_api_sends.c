@@ -34,6 +34,24 @@ ngx_queues_api_send_key(ngx_queues_api_t *api, ngx_queues_traffic_key_t *key)
 }
 
 
+ngx_queues_cause_e
+ngx_queues_api_send_cause(ngx_queues_store_result_t *result)
+{
+    switch (result->code) {
+
+    case NGX_QUEUES_STORE_PROJECT_LIMIT:
+        return NGX_QUEUES_CAUSE_PROJECT_FULL;
+
+    case NGX_QUEUES_STORE_QUEUE_FULL:
+        return NGX_QUEUES_CAUSE_QUEUE_FULL;
+
+    default:
+        return (result->full || result->reserve) ? NGX_QUEUES_CAUSE_REDIS_FULL
+                                                 : NGX_QUEUES_CAUSE_OTHER;
+    }
+}
+
+
 void
 ngx_queues_api_send_accepted(ngx_queues_api_t *api)
 {
@@ -97,12 +115,10 @@ ngx_queues_api_send_failed(ngx_queues_api_t *api, ngx_queues_api_told_t *told)
     }
 
     (void) ngx_queues_api_send_rejected(api, told->status,
-                            told->error == NGX_QUEUES_API_PROJECT_LIMIT
-                            ? NGX_QUEUES_CAUSE_PROJECT_FULL
-                            : told->error == NGX_QUEUES_API_UNAUTHENTICATED
-                              || told->error == NGX_QUEUES_API_PERMISSION_DENIED
+                            told->error == NGX_QUEUES_API_UNAUTHENTICATED
+                            || told->error == NGX_QUEUES_API_PERMISSION_DENIED
                             ? NGX_QUEUES_CAUSE_CREDENTIAL
-                            : NGX_QUEUES_CAUSE_OTHER, &told->message);
+                            : api->cause, &told->message);
 }
 
 
@@ -128,9 +144,7 @@ ngx_queues_api_send_scheduled(ngx_queues_conf_main_t *qmcf, ngx_str_t *ref,
                            ngx_queues_store_reason(result));
 
         (void) ngx_queues_traffic_fail(qmcf, &key,
-                                 result->code == NGX_QUEUES_STORE_PROJECT_LIMIT
-                                 ? NGX_QUEUES_CAUSE_PROJECT_FULL
-                                 : NGX_QUEUES_CAUSE_OTHER,
+                                 ngx_queues_api_send_cause(result),
                                  &(ngx_str_t) { end - buf, buf });
     }
 }

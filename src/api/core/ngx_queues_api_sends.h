@@ -14,6 +14,9 @@
 #pragma GCC visibility push(hidden)
 
 
+/* The limit that has made a call fail, or NGX_QUEUES_CAUSE_OTHER. */
+ngx_queues_cause_e ngx_queues_api_send_cause(ngx_queues_store_result_t *result);
+
 void ngx_queues_api_send_accepted(ngx_queues_api_t *api);
 
 /* Counts an error response. */

@@ -2,6 +2,7 @@
 /* Parses and checks queues_queue, and what other directives share with it. */
 
 #include "ngx_queues_api_declared.h"
+#include "../../conf/ngx_queues_conf_shared.h"
 #include "../../base/message/ngx_queues_base_queue_name.h"
 
 
@@ -245,6 +246,10 @@ ngx_queues_api_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     qmcf->declared = declared;
     qmcf->used = "queues_queue";
+
+    if (ngx_queues_conf_share_declaration(cf) != NGX_OK) {
+        return NGX_CONF_ERROR;
+    }
 
     return ngx_queues_format(cf->pool, &declared->target.url,
                              NGX_QUEUES_STORE_LOCATION "%V", &declared->push)

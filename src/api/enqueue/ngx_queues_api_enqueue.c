@@ -438,9 +438,7 @@ ngx_queues_api_enqueue_failed(ngx_queues_api_t *api,
         }
 
         (void) ngx_queues_api_send_rejected(api, NGX_HTTP_SERVICE_UNAVAILABLE,
-                              result->code == NGX_QUEUES_STORE_QUEUE_FULL
-                              ? NGX_QUEUES_CAUSE_OTHER
-                              : NGX_QUEUES_CAUSE_PROJECT_FULL, &result->detail);
+                              ngx_queues_api_send_cause(result), &result->detail);
 
         /* not all senders retry a 429, nor may they see the limit's details */
 

@@ -6,6 +6,7 @@
 
 #include "ngx_queues_api_queues.h"
 #include "../../redis/checks/ngx_queues_redis_findings.h"
+#include "../../store/maintenance/ngx_queues_store_agreement.h"
 
 
 #define NGX_QUEUES_API_DIAGNOSTICS_POLL       10       /* ms */
@@ -68,7 +69,8 @@ ngx_queues_api_diagnostics_poll(ngx_event_t *ev)
         waited = ngx_current_msec - wait->started;
 
         if ((rc == NGX_AGAIN && waited < api->qmcf->redis.timeout)
-            || (rc != NGX_OK && waited < NGX_QUEUES_API_DIAGNOSTICS_RECONNECT))
+            || (rc != NGX_OK && waited < NGX_QUEUES_API_DIAGNOSTICS_RECONNECT)
+            || ngx_queues_agreement_is_pending(waited))
         {
             ngx_add_timer(ev, NGX_QUEUES_API_DIAGNOSTICS_POLL);
             return;
@@ -102,6 +104,8 @@ ngx_queues_api_diagnostics(ngx_queues_api_t *api)
     if (wait == NULL) {
         return;
     }
+
+    ngx_queues_agreement_compare();
 
     wait->ticket = ngx_queues_redis_inspect_ticket();
     wait->started = ngx_current_msec;

@@ -156,13 +156,13 @@ ngx_queues_redis_finding_of_declarations(ngx_queues_conf_main_t *qmcf,
 
 
 static u_char *
-ngx_queues_redis_finding_of_backlog(ngx_queues_check_e check)
+ngx_queues_redis_finding_of_faults(ngx_queues_check_e check)
 {
     ngx_uint_t                i;
     ngx_queues_stat_fault_t  *fault;
 
     for (i = 0; i < NGX_QUEUES_STAT_NFAULTS; i++) {
-        fault = &ngx_queues_stat_node->backlog_faults[i];
+        fault = &ngx_queues_stat_node->faults[i];
 
         if (fault->check == check && ngx_queues_stat_fault_lasts(fault)) {
             return fault->evidence;
@@ -248,9 +248,17 @@ ngx_queues_redis_finding_of_setup(ngx_queues_conf_main_t *qmcf,
         return ngx_queues_redis_inspect_map_incomplete()
                ? (u_char *) "all checks of the missing primary" : NULL;
 
+    case NGX_QUEUES_CHECK_REDIS_FULL:
+        return ngx_queues_traffic_rejections(qmcf, NGX_QUEUES_CAUSE_REDIS_FULL,
+                                             buf, NGX_QUEUES_STAT_FAULT_MAX);
+
     case NGX_QUEUES_CHECK_PROJECT_FULL:
-        return ngx_queues_traffic_full_projects(qmcf, buf,
-                                                NGX_QUEUES_REDIS_EVIDENCE_MAX);
+        return ngx_queues_traffic_rejections(qmcf, NGX_QUEUES_CAUSE_PROJECT_FULL,
+                                             buf, NGX_QUEUES_STAT_FAULT_MAX);
+
+    case NGX_QUEUES_CHECK_QUEUE_FULL:
+        return ngx_queues_traffic_rejections(qmcf, NGX_QUEUES_CAUSE_QUEUE_FULL,
+                                             buf, NGX_QUEUES_STAT_FAULT_MAX);
 
     case NGX_QUEUES_CHECK_DATA_LOSS:
         return ngx_queues_redis_finding_of_loss(buf);
@@ -293,7 +301,7 @@ ngx_queues_redis_finding_of_setup(ngx_queues_conf_main_t *qmcf,
         break;
 
     default:
-        return ngx_queues_redis_finding_of_backlog(check);
+        return ngx_queues_redis_finding_of_faults(check);
     }
 
     return failed ? (u_char *) "" : NULL;
@@ -399,20 +407,12 @@ ngx_queues_redis_visit_findings(ngx_queues_conf_main_t *qmcf, ngx_uint_t ticket,
 ngx_int_t
 ngx_queues_redis_risk(ngx_queues_conf_main_t *qmcf, ngx_queues_check_e check)
 {
-    u_char                     buf[NGX_QUEUES_REDIS_EVIDENCE_MAX];
+    u_char                     buf[NGX_QUEUES_REDIS_FINDING_MAX];
     uint64_t                   bit;
     ngx_int_t                  risk;
     ngx_queues_redis_shard_t  *shard;
 
-    if (check == NGX_QUEUES_CHECK_NO_REPLICA_WAIT
-        || check == NGX_QUEUES_CHECK_TLS_UNVERIFIED
-        || check == NGX_QUEUES_CHECK_PROJECT_FULL
-        || check == NGX_QUEUES_CHECK_REMOVED_PARAMETER
-        || check == NGX_QUEUES_CHECK_SCHEDULE_IGNORED
-        || check == NGX_QUEUES_CHECK_DATA_LOSS
-        || check == NGX_QUEUES_CHECK_DECLARATION_FAILING
-        || (ngx_queues_check_bit(check) & NGX_QUEUES_CHECKS_OF_BACKLOG))
-    {
+    if (ngx_queues_check_bit(check) & NGX_QUEUES_CHECKS_OF_NODE) {
         return ngx_queues_redis_finding_of_setup(qmcf, check, buf) != NULL;
     }
 

@@ -18,13 +18,7 @@
 #define NGX_QUEUES_REDIS_INSPECTED                                            \
     ((ngx_queues_check_bit(NGX_QUEUES_CHECK_NOT_CHECKED) - 1)                 \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_UNAVAILABLE)                    \
-     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_PROJECT_FULL)                   \
-     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_DATA_LOSS)                      \
-     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_DECLARATION_FAILING)            \
-     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_REMOVED_PARAMETER)              \
-     & ~NGX_QUEUES_CHECKS_OF_BACKLOG                                          \
-     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_NO_REPLICA_WAIT)                \
-     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_SCHEDULE_IGNORED)               \
+     & ~NGX_QUEUES_CHECKS_OF_NODE                                             \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_SENDS_PAUSED)                   \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_MISSING_REPLICA)                \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_LOW_QUORUM)                     \
@@ -33,7 +27,6 @@
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_FIXED_ADDRESS)                  \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_MOVED_ADDRESS)                  \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_PASSWORD_REJECTED)              \
-     & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_TLS_UNVERIFIED)                 \
      & ~ngx_queues_check_bit(NGX_QUEUES_CHECK_FENCING_OFF))
 
 /* those of them that come from the list of unavailable commands */

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_store_faults.h"
+#include "../../conf/ngx_queues_conf.h"
 #include "../../conf/ngx_queues_conf_findings.h"
 
 
@@ -29,7 +30,13 @@ ngx_queues_fault_kind(ngx_queues_stat_fault_e which)
         [NGX_QUEUES_STAT_FAULT_FULL] =
             { NGX_QUEUES_CHECK_BACKLOG_FULL, NGX_QUEUES_FAULT_HOLD },
         [NGX_QUEUES_STAT_FAULT_FORGOTTEN] =
-            { NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN, 10 * NGX_QUEUES_FAULT_HOLD }
+            { NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN, 10 * NGX_QUEUES_FAULT_HOLD },
+        [NGX_QUEUES_STAT_FAULT_DIRECTORIES] =
+            { NGX_QUEUES_CHECK_BACKLOG_MISMATCH, NGX_QUEUES_FAULT_HOLD },
+        [NGX_QUEUES_STAT_FAULT_SECRETS] =
+            { NGX_QUEUES_CHECK_SECRET_MISMATCH, NGX_QUEUES_FAULT_HOLD },
+        [NGX_QUEUES_STAT_FAULT_SETTINGS] =
+            { NGX_QUEUES_CHECK_CONFIG_MISMATCH, NGX_QUEUES_FAULT_HOLD }
     };
 
     static const ngx_queues_fault_kind_t  path = {
@@ -66,14 +73,21 @@ ngx_queues_fault_raise(ngx_queues_stat_fault_e which, uint32_t subject,
     u_char                     text[NGX_QUEUES_STAT_FAULT_MAX];
     va_list                    args;
     ngx_uint_t                 level;
+    ngx_queues_check_e         index;
+    ngx_queues_conf_main_t    *qmcf;
     const ngx_queues_check_t  *check;
 
     va_start(args, fmt);
     *ngx_vslprintf(text, text + sizeof(text) - 1, fmt, args) = '\0';
     va_end(args);
 
-    if (!ngx_queues_fault_lasts(which)) {
-        check = &ngx_queues_checks[ngx_queues_fault_kind(which).check];
+    qmcf = ngx_http_cycle_get_module_main_conf(ngx_cycle, ngx_queues_module);
+    index = ngx_queues_fault_kind(which).check;
+
+    if (!ngx_queues_fault_lasts(which)
+        && !ngx_queues_check_accepted(&qmcf->redis, index))
+    {
+        check = &ngx_queues_checks[index];
         level = check->level == NGX_QUEUES_LEVEL_ERROR ? NGX_LOG_ERR
                                                        : NGX_LOG_WARN;
 

@@ -1,5 +1,8 @@
 
-/* The faults behind the backlog's findings.  A node's workers share them. */
+/*
+ * The faults behind the findings about the backlog, and about nodes that
+ * disagree.  A node's workers share them.
+ */
 
 #ifndef _NGX_QUEUES_STORE_FAULTS_H_INCLUDED_
 #define _NGX_QUEUES_STORE_FAULTS_H_INCLUDED_
@@ -8,7 +11,7 @@
 #include "../../stat/ngx_queues_stat_metrics.h"
 
 
-#define ngx_queues_fault(which)  (&ngx_queues_stat_node->backlog_faults[which])
+#define ngx_queues_fault(which)  (&ngx_queues_stat_node->faults[which])
 
 #define ngx_queues_fault_lasts(which)                                         \
     ngx_queues_stat_fault_lasts(ngx_queues_fault(which))
@@ -21,7 +24,7 @@
 void ngx_queues_fault_set(ngx_queues_stat_fault_e which, uint32_t subject,
     const u_char *evidence);
 
-/* The same, and logs the finding if it is new. */
+/* The same, and logs the finding if it is new and not accepted. */
 void ngx_queues_fault_raise(ngx_queues_stat_fault_e which, uint32_t subject,
     const char *fmt, ...);
 

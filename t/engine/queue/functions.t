@@ -47,6 +47,7 @@ subtest 'library' => sub {
         run_now => 'allow-oom', message_run_now => 'allow-oom',
         peek => 'no-writes', redrive => 'allow-oom', maintain => 'allow-oom',
         folders_remove => 'allow-oom', nodes_compare => 'allow-oom',
+        settings_compare => 'no-writes',
         folders_unknown => 'no-writes', folders_held => 'no-writes',
         project_note => 'allow-oom', project_due => 'no-writes',
         queue_declared => 'allow-oom',

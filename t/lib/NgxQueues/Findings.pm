@@ -12,10 +12,12 @@ use NgxQueues::Process 'slurp';
 our @EXPORT_OK = qw/findings problems risks documented_acl/;
 
 # Test servers have no AOF, no memory limit and few replicas, and share a busy
-# machine. Accepting these risks keeps the logs of unrelated tests quiet.
+# machine. Those on one Redis often differ. Accepting these risks keeps
+# the logs of unrelated tests quiet.
 
 my $usual = 'no_aof no_maxmemory memory_high slow_disk no_replica_wait '
-            . 'few_replicas replica_lag missing_replica global_keys';
+            . 'few_replicas replica_lag missing_replica global_keys '
+            . 'secret_mismatch config_mismatch';
 
 # The directive for the given risks (default: the usual ones; '': none).
 

@@ -6,7 +6,7 @@ package Soak::Mount;
 #     Soak::Mount::enter_namespace() or ...;     first; it restarts the program
 #
 #     my $mount = Soak::Mount->new($shared, $point);
-#     $mount->attach;
+#     $mount->attach;                   takes options for bindfs
 #     $mount->hang; $mount->resume;     every operation waits meanwhile
 #     $mount->fail;                     every operation fails with ENOTCONN
 #     $mount->detach;                   exposes the mount point
@@ -44,14 +44,14 @@ sub point { return $_[0]{point} }
 # FUSE 2 rejects a mount point that has files, so a bind mount covers that.
 
 sub attach {
-    my ($self) = @_;
+    my ($self, @options) = @_;
 
     my $log = "$self->{point}.log";
     my $is_mounted = sub { slurp('/proc/self/mounts') =~ / \Q$self->{fuse}\E / };
 
     $self->{pid} = spawn({ out => $log }, qw/bindfs -f --no-allow-other -o/,
         "attr_timeout=$CACHE_SECONDS,entry_timeout=$CACHE_SECONDS",
-        @$self{qw/shared fuse/});
+        @options, @$self{qw/shared fuse/});
 
     wait_at_most { gone($self->{pid}) || $is_mounted->() } 60;
 
