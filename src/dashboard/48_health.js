@@ -37,8 +37,8 @@ const healthBadge = (status) => (status.health === "healthy" ? badge("Healthy", 
  * @param {string} message
  */
 function errorText(message) {
-  const parts = /^(The endpoint returned [^.]+\. )(.+)$/s.exec(message)
-  return parts ? [...visibleText(parts[1]), h("code", { class: "excerpt" }, visibleText(parts[2]))] : visibleText(message)
+  const parts = /^(The endpoint returned [^.]+\. (?:Redirects are not followed\.(?: Location: )?)?)(.*)$/s.exec(message)
+  return parts?.[2] ? [...visibleText(parts[1]), h("code", { class: "excerpt" }, visibleText(parts[2]))] : visibleText(message)
 }
 
 /** @param {PushStatus} status */

@@ -122,7 +122,9 @@ for my $kind (qw/standard fifo/) {
         is($hook->status->{nextAttemptAt}, undef, 'a success clears nextAttemptAt');
     }
 
-    for my $case ([429, 3600, 3600], [503, 3 * $day, $day]) {
+    for my $case ([429, 3600, 3600], [503, 3 * $day, $day], [429, '3599.01', 3600],
+                  [503, '3600.00', 3600], [429, "$day.5", $day])
+    {
         my ($status, $asked, $seconds) = @$case;
 
         $hook = start($kind, { delaysSeconds => [1] }, state => 'paused');

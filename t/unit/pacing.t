@@ -49,6 +49,9 @@ my %faults = (
           machine => '(acknowledged || timed_out)', '((void) timed_out, acknowledged)' ],
     "a rate limit's 429 uses an attempt" =>
         [ 'limit 60 at 2 per 1', 3, machine => '!outcome->is_deferrable', '1' ],
+    'a 429 without Retry-After uses an attempt' =>
+        [ 'bare limit 60 at 2 per 1', 3,
+          machine => 'wait = NGX_QUEUES_PUSH_ASSUMED_WAIT', 'wait = 0' ],
     'the probe interval does not grow' =>
         [ 'outage 500 0', 99,
           machine => 'ngx_min(p->backoff, NGX_QUEUES_PUSH_PROBE_MAX)', '1000' ],
@@ -87,7 +90,7 @@ my $figures = simulate(\%objects, '');
 
 note("$_: $figures->{$_}") for sort keys %$figures;
 
-for my $failure (qw/400 500 retry_after_1 retry_after_60 tenant_limit/) {
+for my $failure (qw/400 500 retry_after_1 retry_after_60 tenant_limit bare_429/) {
     for my $pattern (qw/random periodic fives/) {
         cmp_ok(max(map { $figures->{"stream $failure $pattern $_"} } 1, 10, 25, 50),
                '<=', 60, "$failure, $pattern, up to half: good ones wait a minute at most");
@@ -125,6 +128,9 @@ for my $case (sort grep { /^limit .*\d$/ } keys %$figures) {
     cmp_ok($figures->{$case}, '<=', 3, "$case s: at most three times the minimum");
     cmp_ok($figures->{"$case attempts"}, '<=', 2, '... with two attempts each');
 }
+
+cmp_ok($figures->{"bare limit $_"}, '<=', 3, "$_ s, without Retry-After: the same time")
+    for '60 at 2 per 1', '600 at 2 per 1', '3000 at 50 per 1';
 
 cmp_ok($figures->{'limit 600 at 2 per 1 requests'}, '<=', 6,
        'a backlog does not flood a rate-limited endpoint');

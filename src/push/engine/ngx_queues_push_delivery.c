@@ -132,6 +132,7 @@ ngx_queues_push_delivery_create(ngx_queues_push_job_t *job,
 
         d->messages[i].spot = m->spot;
         d->messages[i].count = m->count;
+        d->messages[i].first = m->first;
         d->first = ngx_max(d->first, (m->count > 1 ? m->first : UINT64_MAX));
 
         (void) ngx_queues_store_message_id(d->messages[i].id,

@@ -206,6 +206,7 @@ struct ngx_queues_push_job_s {
 struct ngx_queues_push_message_s {
     ngx_queues_base_spot_t        spot;
     uint64_t                      count;
+    uint64_t                      first;       /* ms: its first receive */
     uint64_t                      ms;          /* until it is tried again */
     u_char                        id[NGX_QUEUES_BASE_UUID_LEN];
     ngx_uint_t                    failed;      /* unsigned  failed:1; */

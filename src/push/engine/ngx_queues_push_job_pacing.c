@@ -8,6 +8,8 @@ static void ngx_queues_push_job_transition(ngx_queues_push_job_t *job,
     const ngx_queues_push_outcome_t *outcome);
 static ngx_queues_push_outcome_t ngx_queues_push_delivery_outcome(
     ngx_queues_push_delivery_t *d);
+static uint64_t ngx_queues_push_delivery_deferrable_until(
+    ngx_queues_push_delivery_t *d);
 
 
 ngx_queues_push_rules_e
@@ -82,7 +84,6 @@ ngx_queues_push_delivery_pace(ngx_queues_push_delivery_t *d)
 static ngx_queues_push_outcome_t
 ngx_queues_push_delivery_outcome(ngx_queues_push_delivery_t *d)
 {
-    ngx_uint_t                 i;
     ngx_queues_push_outcome_t  outcome = {
         .event = NGX_QUEUES_PUSH_ON_FAILURE,
         .rules = ngx_queues_push_config_rules(d->config),
@@ -107,8 +108,9 @@ ngx_queues_push_delivery_outcome(ngx_queues_push_delivery_t *d)
         outcome.event = NGX_QUEUES_PUSH_ON_UNREACHED;
     }
 
-    for (i = 0; d->config->retry.ndelays && i < d->nmessages; i++) {
-        outcome.is_deferrable |= (d->messages[i].count > 1);
+    if (d->status == NGX_HTTP_TOO_MANY_REQUESTS && d->config->retry.ndelays) {
+        outcome.deferrable_until = ngx_queues_push_delivery_deferrable_until(d);
+        outcome.is_deferrable = (outcome.deferrable_until != UINT64_MAX);
     }
 
     /* other messages wait no longer than this one */
@@ -118,6 +120,35 @@ ngx_queues_push_delivery_outcome(ngx_queues_push_delivery_t *d)
     }
 
     return outcome;
+}
+
+
+/*
+ * Returns UINT64_MAX if no message is a retry.  The earliest deadline applies,
+ * or new messages in its batches would keep a rejected one deferred.
+ */
+
+static uint64_t
+ngx_queues_push_delivery_deferrable_until(ngx_queues_push_delivery_t *d)
+{
+    uint64_t                    earliest, until, seconds;
+    ngx_queues_store_retry_t   *retry;
+    ngx_queues_push_message_t  *m;
+
+    retry = &d->config->retry;
+    earliest = UINT64_MAX;
+
+    for (m = d->messages; m < d->messages + d->nmessages; m++) {
+
+        if (m->count > 1) {
+            seconds = retry->delays[ngx_min(m->count, retry->ndelays) - 1];
+            until = ngx_queues_push_pacing_deferrable_until(m->first,
+                                                            seconds * 1000);
+            earliest = ngx_min(earliest, until);
+        }
+    }
+
+    return earliest;
 }
 
 

@@ -28,6 +28,10 @@
 /* ms over which deferred retries are spread, at most */
 #define NGX_QUEUES_PUSH_SPREAD_MAX     3600000
 
+/* ms: the wait after a 429 without Retry-After, and up to which age */
+#define NGX_QUEUES_PUSH_ASSUMED_WAIT   1000
+#define NGX_QUEUES_PUSH_ASSUMED_MAX    3600000
+
 
 static void ngx_queues_push_pacing_elapse(ngx_queues_push_pacing_t *p,
     ngx_msec_t now);
@@ -342,19 +346,34 @@ ngx_queues_push_pacing_breaker_failed(ngx_queues_push_pacing_t *p,
 }
 
 
+uint64_t
+ngx_queues_push_pacing_deferrable_until(uint64_t first_received_at,
+    uint64_t delay)
+{
+    return first_received_at + ngx_min(delay, NGX_QUEUES_PUSH_ASSUMED_MAX);
+}
+
+
 /* Defers a retry that a rate limit has rejected.  Returns whether it did. */
 
 static ngx_uint_t
 ngx_queues_push_pacing_defer(ngx_queues_push_pacing_t *p,
     const ngx_queues_push_outcome_t *outcome)
 {
+    uint64_t    wait;
     ngx_uint_t  rate;
+
+    wait = outcome->retry_after;
+
+    if (wait == 0 && outcome->completed_at < outcome->deferrable_until) {
+        wait = NGX_QUEUES_PUSH_ASSUMED_WAIT;
+    }
 
     rate = ngx_max(p->successes, p->earlier_successes);
 
     if (!outcome->is_deferrable || outcome->status != 429
-        || outcome->retry_after == 0 || rate == 0
-        || outcome->completed_at > p->succeeded_at + outcome->retry_after
+        || wait == 0 || rate == 0
+        || outcome->completed_at > p->succeeded_at + wait
                                    + NGX_QUEUES_PUSH_WAIT_MAX)
     {
         return 0;
@@ -363,7 +382,7 @@ ngx_queues_push_pacing_defer(ngx_queues_push_pacing_t *p,
     p->last_deferred = ngx_min(p->last_deferred + 1000 / (2 * rate),
                                NGX_QUEUES_PUSH_SPREAD_MAX);
 
-    p->deferral = outcome->retry_after + p->last_deferred;
+    p->deferral = wait + p->last_deferred;
 
     /* a message that is always rejected must not be retried at a fixed rate */
 

@@ -43,6 +43,10 @@
  * successes, over up to an hour.  They thus neither flood the endpoint nor
  * displace other messages, and the breaker ignores them.
  *
+ * A 429 without Retry-After is deferred as if that were 1 s.  It may also be a
+ * permanent rejection, so this ends when the time since the first receive
+ * reaches the policy's delay, or an hour.
+ *
  * A retry's timeout does not halve the concurrency if another message has
  * succeeded since its first attempt, because the endpoint then works.  A
  * response that becomes a reply, and a 429 to a request that asks for one,
@@ -98,6 +102,8 @@ typedef struct {
     uint64_t                       completed_at;
     uint64_t                       first_received_at;   /* the latest of them;
                                                            UINT64_MAX: now */
+    uint64_t                       deferrable_until;    /* without Retry-After;
+                                                           the earliest one */
     unsigned                       is_retry:1;
     unsigned                       timed_out:1;
     unsigned                       is_deferrable:1;     /* has a retry, under
@@ -152,6 +158,10 @@ typedef struct {
 ngx_queues_push_pacing_t ngx_queues_push_pacing_next(
     ngx_queues_push_pacing_t pacing, const ngx_queues_push_outcome_t *outcome,
     ngx_msec_t now);
+
+/* A retry's deferrable_until, given the policy's next delay in ms. */
+uint64_t ngx_queues_push_pacing_deferrable_until(uint64_t first_received_at,
+    uint64_t delay);
 
 /* Whether an outcome halves the concurrency.  Ask before the transition. */
 ngx_uint_t ngx_queues_push_pacing_throttles(

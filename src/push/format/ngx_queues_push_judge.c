@@ -8,6 +8,9 @@
 /* ms: "Retry-After: 0" must not cause a busy loop */
 #define NGX_QUEUES_PUSH_RETRY_AFTER_MIN  100
 
+/* seconds */
+#define NGX_QUEUES_PUSH_RETRY_AFTER_MAX  86400
+
 
 static int64_t ngx_queues_push_judge_retry_after(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer);
@@ -86,13 +89,39 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
 }
 
 
+/* Cuts the fraction off a decimal number.  Returns whether it was above 0. */
+
+static ngx_uint_t
+ngx_queues_push_judge_cut_fraction(ngx_str_t *number)
+{
+    ngx_str_t  point, fraction;
+
+    ngx_queues_base_trim(number, " \t");
+
+    point = *number;
+    ngx_queues_base_trim(&point, "0123456789");
+
+    if (!ngx_queues_text_is(&point, ".")) {
+        return 0;
+    }
+
+    fraction = *number;
+    (void) ngx_queues_base_word(&fraction, '.', number);
+    ngx_queues_base_trim(&fraction, "0");
+
+    return fraction.len != 0;
+}
+
+
 /* Returns ms, or 0 if the response requests no delay. */
 
 static int64_t
 ngx_queues_push_judge_retry_after(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer)
 {
-    int64_t  now, seconds;
+    int64_t     now, seconds;
+    ngx_str_t   value;
+    ngx_uint_t  rounds_up;
 
     if (d->status != NGX_HTTP_TOO_MANY_REQUESTS
         && d->status != NGX_HTTP_SERVICE_UNAVAILABLE)
@@ -102,10 +131,18 @@ ngx_queues_push_judge_retry_after(ngx_queues_push_delivery_t *d,
 
     now = (int64_t) ((d->now + (ngx_current_msec - d->since)) / 1000);
 
-    if (ngx_queues_base_retry_after(&answer->retry_after, now, &seconds)
-        != NGX_OK)
-    {
+    /* without a policy, "0.5" would use up attempts faster than the backoff */
+
+    value = answer->retry_after;
+    rounds_up = d->config->retry.ndelays
+                && ngx_queues_push_judge_cut_fraction(&value);
+
+    if (ngx_queues_base_retry_after(&value, now, &seconds) != NGX_OK) {
         return 0;
+    }
+
+    if (rounds_up && seconds < NGX_QUEUES_PUSH_RETRY_AFTER_MAX) {
+        seconds++;
     }
 
     return ngx_max(seconds * 1000, NGX_QUEUES_PUSH_RETRY_AFTER_MIN);
@@ -213,6 +250,38 @@ ngx_queues_push_judge_first(ngx_queues_push_delivery_t *d, ngx_uint_t n)
 }
 
 
+/* Removes a URL's user name, password, query and fragment, in place. */
+
+static void
+ngx_queues_push_judge_strip_url(ngx_str_t *url)
+{
+    u_char  *p, *last, *authority, *host;
+
+    last = url->data;
+
+    while (last < url->data + url->len && *last != '?' && *last != '#') {
+        last++;
+    }
+
+    p = ngx_strlchr(url->data, last, '/');
+
+    if (p && p + 1 < last && p[1] == '/') {
+        authority = p + 2;
+        host = authority;
+
+        for (p = authority; p < last && *p != '/'; p++) {
+            if (*p == '@') {
+                host = p + 1;
+            }
+        }
+
+        last = ngx_movemem(authority, host, last - host);
+    }
+
+    url->len = last - url->data;
+}
+
+
 static void
 ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer)
@@ -220,11 +289,14 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
     u_char                        *p;
     u_char                         buf[NGX_QUEUES_BASE_REDACT_TEXT_MAX];
     ngx_str_t                      reason, ids, excerpt, none = ngx_null_string;
+    ngx_str_t                      quoted;
     ngx_queues_base_json_value_t   list;
 
     ngx_str_null(&ids);
 
-    ngx_queues_push_resign_mask(d, &answer->body);
+    quoted = answer->redirect.len ? answer->redirect : answer->body;
+
+    ngx_queues_push_resign_mask(d, &quoted);
 
     /* the ids in "failed" would leave no room for the endpoint's explanation */
 
@@ -240,16 +312,24 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
         p = ngx_sprintf(d->text, "The endpoint returned %ui%s.", answer->status,
                         d->success ? " with failed messages" : "");
 
-        if (answer->body.len) {
+        if (answer->redirect.len) {
+            ngx_queues_push_judge_strip_url(&quoted);
+
+            p = ngx_sprintf(p, " Redirects are not followed.%s",
+                            quoted.len ? " Location:" : "");
+        }
+
+        if (quoted.len) {
 
             /* longer at first, so that the limit cuts no credential unseen */
 
             excerpt.data = buf;
-            excerpt.len = ngx_queues_push_judge_clean(buf, &answer->body, &ids,
+            excerpt.len = ngx_queues_push_judge_clean(buf, &quoted, &ids,
                                                       sizeof(buf) / 4)
                           - buf;
 
-            ngx_queues_push_mask(d, &excerpt, !answer->whole);
+            ngx_queues_push_mask(d, &excerpt,
+                                 !answer->whole && !answer->redirect.len);
 
             *p++ = ' ';
             p = ngx_queues_push_judge_clean(p, &excerpt, &none,

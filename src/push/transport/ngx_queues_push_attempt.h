@@ -28,6 +28,7 @@ typedef struct {
     ngx_uint_t                    body_timed_out;  /* see status_decides */
     ngx_str_t                     retry_after; /* the header, if there was
                                                   exactly one */
+    ngx_str_t                     redirect;    /* Location of a URL's 3xx */
     const char                   *reason;      /* where it was no answer, for
                                                   a person */
     ngx_uint_t                    unreached;   /* the application got no

@@ -172,6 +172,21 @@ ngx_queues_push_field(ngx_queues_push_attempt_t *a)
         return NGX_ERROR;
     }
 
+    if (response->status.code / 100 == 3
+        && ngx_queues_text_is_nocase(&name, "Location"))
+    {
+        /* the body overwrites the buffer */
+
+        value.data = ngx_pstrdup(a->pool, &value);
+        if (value.data == NULL) {
+            return NGX_ERROR;
+        }
+
+        a->answer.redirect = value;
+
+        return NGX_OK;
+    }
+
     for (field = ngx_queues_push_fields; field->parse; field++) {
         if (ngx_queues_text_is_nocase(&name, field->name)) {
             return field->parse(response, &value);

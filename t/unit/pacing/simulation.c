@@ -91,6 +91,7 @@ static const failure_t  failures[] = {
     { "retry_after_1", 503, 1000, LATENCY },
     { "retry_after_60", 429, 60000, LATENCY },
     { "tenant_limit", 429, 1000, LATENCY },
+    { "bare_429", 429, 0, LATENCY },
     { "timeout_2", 0, 0, 2000 },
     { "timeout_30", 0, 0, 30000 }
 };
@@ -308,6 +309,13 @@ claim(void)
 
 
 static uint64_t
+policy_seconds(ngx_uint_t receives)
+{
+    return delays[ngx_min(receives, UNIT_ROWS(delays)) - 1];
+}
+
+
+static uint64_t
 retry_delay(ngx_uint_t receives)
 {
     uint64_t  ms;
@@ -316,8 +324,7 @@ retry_delay(ngx_uint_t receives)
         return w.failure->retry_after;
     }
 
-    ms = delays[ngx_min(receives - 1, UNIT_ROWS(delays) - 1)]
-         * (800 + unit_random() % 401);
+    ms = policy_seconds(receives) * (800 + unit_random() % 401);
 
     return ngx_max(ms, w.failure->retry_after);
 }
@@ -335,6 +342,8 @@ respond(request_t request)
         .duration = (ngx_msec_t) (w.now - request.began),
         .completed_at = w.now,
         .first_received_at = (m->receives > 1) ? m->first_received : UINT64_MAX,
+        .deferrable_until = ngx_queues_push_pacing_deferrable_until(
+                         m->first_received, policy_seconds(m->receives) * 1000),
         .is_retry = (m->receives > 1),
         .is_deferrable = (m->receives > 1)
     };
@@ -576,21 +585,23 @@ simulate_outage(const failure_t *failure, int arrivals)
  */
 
 static void
-simulate_limit(int total, int quota, int seconds)
+simulate_limit(int total, int quota, int seconds, ngx_uint_t has_header)
 {
     int         i;
     uint64_t    last;
     ngx_uint_t  attempts;
-    failure_t   limited = { "limit", 429, seconds * 1000, LATENCY };
+    failure_t   limited = { "limit", 429, has_header * seconds * 1000, LATENCY };
 
-    if (!begin_case("limit %d at %d per %d", total, quota, seconds)) {
+    if (!begin_case("%slimit %d at %d per %d", has_header ? "" : "bare ", total,
+                    quota, seconds))
+    {
         return;
     }
 
     start(&limited, total, total);
 
     w.quota = quota;
-    w.period = limited.retry_after;
+    w.period = seconds * 1000;
 
     run(3 * HOUR);
 
@@ -609,7 +620,7 @@ simulate_limit(int total, int quota, int seconds)
 int
 main(int argc, char **argv)
 {
-    ngx_uint_t  f, p, s;
+    ngx_uint_t  f, p, s, has_header;
 
     static const char  *patterns[] = { "random", "periodic", "fives", "runs" };
     static const int    shares[] = { 1, 10, 25, 50, 75, 90 };
@@ -637,12 +648,14 @@ main(int argc, char **argv)
 
     simulate_backlog(5, 10);
 
-    simulate_limit(60, 2, 1);
-    simulate_limit(600, 2, 1);
-    simulate_limit(3000, 50, 1);
-    simulate_limit(100, 10, 10);
-    simulate_limit(500, 100, 60);
-    simulate_limit(20, 1, 60);
+    for (has_header = 0; has_header <= 1; has_header++) {
+        simulate_limit(60, 2, 1, has_header);
+        simulate_limit(600, 2, 1, has_header);
+        simulate_limit(3000, 50, 1, has_header);
+        simulate_limit(100, 10, 10, has_header);
+        simulate_limit(500, 100, 60, has_header);
+        simulate_limit(20, 1, 60, has_header);
+    }
 
     return 0;
 }
