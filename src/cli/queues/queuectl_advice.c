@@ -19,6 +19,7 @@ static const queuectl_remedy_t  queuectl_queue_remedies[] = {
     { "full", "To raise the limit", "queues update", " --max-backlog N" },
     { "paused", "To resume", "queues resume", "" },
     { "subscription_paused", "To resume", "subscriptions resume", "" },
+    { "reports_dropped", "For the report queue", "subscriptions get", "" },
     { "dead_letters", "For the reasons", "messages reasons", "" },
     { "dead_letters", "After the fix, to redrive them", "queues redrive", "" },
     { "backlog_growing", "To compare sends and acks", "queues history", "" },

@@ -178,6 +178,12 @@ queuectl_subscription_show(queuectl_t *q, queuectl_span_t span, int secret)
     queuectl_table_number(&t, "Max concurrency", subscription,
                           "maxConcurrency");
     queuectl_table_policies(&t, subscription);
+
+    if (cJSON_HasObjectItem(subscription, "reportQueueId")) {
+        queuectl_table_row(&t, "Report queue", queuectl_queue_name(q,
+                               queuectl_shown(subscription, "reportQueueId")));
+    }
+
     queuectl_table_member(&t, "State", subscription, "state");
 
     if (cJSON_HasObjectItem(status, "pausedBy")) {
@@ -218,10 +224,12 @@ static void
 queuectl_subscription_destination(queuectl_table_t *t, const cJSON *target)
 {
     int           location;
-    const cJSON  *names, *name;
+    const cJSON  *names, *name, *attributes, *attribute, *signature;
 
     location = cJSON_HasObjectItem(target, "name");
     names = cJSON_GetObjectItemCaseSensitive(target, "headerNames");
+    attributes = cJSON_GetObjectItemCaseSensitive(target, "attributeHeaders");
+    signature = cJSON_GetObjectItemCaseSensitive(target, "signature");
 
     queuectl_table_member(t, location ? "Location" : "URL", target,
                           location ? "name" : "url");
@@ -230,5 +238,17 @@ queuectl_subscription_destination(queuectl_table_t *t, const cJSON *target)
         if (cJSON_IsString(name)) {
             queuectl_table_row(t, "Header", name->valuestring);
         }
+    }
+
+    cJSON_ArrayForEach(attribute, attributes) {
+        if (attribute->string && cJSON_IsString(attribute)) {
+            queuectl_table_add(t, "Attribute header");
+            queuectl_table_print_cell(t, "%s=%s", attribute->string,
+                                      attribute->valuestring);
+        }
+    }
+
+    if (signature) {
+        queuectl_table_member(t, "Signature", signature, "name");
     }
 }

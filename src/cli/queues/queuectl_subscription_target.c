@@ -1,7 +1,7 @@
 
 /*
- * A subscription's target, from flags. Headers come from a file, because
- * other users can see a command line.
+ * A subscription's target, from flags. Headers and secrets come from files,
+ * because other users can see a command line.
  */
 
 #include "../core/queuectl_fields.h"
@@ -13,6 +13,8 @@
 #include <string.h>
 
 
+static queuectl_exit_e queuectl_target_signature(queuectl_t *q,
+    queuectl_buf_t *target);
 static queuectl_exit_e queuectl_target_headers(queuectl_t *q, const char *path,
     queuectl_buf_t *object);
 static int queuectl_target_header(queuectl_reader_t *reader,
@@ -48,6 +50,14 @@ queuectl_subscription_target(queuectl_t *q, queuectl_buf_t *body)
     queuectl_buf_text(&target, "{");
 
     rc = queuectl_fields(q, members, NULL, NULL, &target, NULL);
+    rc = rc ? rc : queuectl_subscription_unset(q, "attribute-header",
+                                               "no-attribute-headers",
+                                               "attributeHeaders", &target);
+    rc = rc ? rc : queuectl_fields_pairs(q, "attribute-header",
+                                         "attributeHeaders", &target);
+    rc = rc ? rc : queuectl_subscription_unset(q, "signature", "no-signature",
+                                               "signature", &target);
+    rc = rc ? rc : queuectl_target_signature(q, &target);
 
     if (rc == QUEUECTL_OK && (path || queuectl_given(q, "no-headers"))) {
         queuectl_buf_member_json(&target, "headers", "{");
@@ -65,6 +75,99 @@ queuectl_subscription_target(queuectl_t *q, queuectl_buf_t *body)
     }
 
     queuectl_buf_free(&target);
+
+    return rc;
+}
+
+
+queuectl_exit_e
+queuectl_subscription_unset(queuectl_t *q, const char *flag, const char *none,
+    const char *member, queuectl_buf_t *object)
+{
+    if (!queuectl_given(q, none)) {
+        return QUEUECTL_OK;
+    }
+
+    if (queuectl_given(q, flag)) {
+        return queuectl_usage(q, "--%s and --%s cannot be combined", flag,
+                              none);
+    }
+
+    queuectl_buf_member_json(object, member, "null");
+
+    return QUEUECTL_OK;
+}
+
+
+static queuectl_exit_e
+queuectl_target_signature(queuectl_t *q, queuectl_buf_t *target)
+{
+    queuectl_exit_e  rc;
+
+    if (!queuectl_given(q, "signature")) {
+        return queuectl_given(q, "signature-secret-file")
+               ? queuectl_usage(q, "--signature-secret-file requires "
+                                   "--signature")
+               : QUEUECTL_OK;
+    }
+
+    queuectl_buf_member_json(target, "signature", "{");
+
+    rc = queuectl_fields_text(q, "signature", "name", target);
+
+    /* a secret that a customer chose can begin or end with a space */
+
+    rc = rc ? rc : queuectl_subscription_read_secret(q, "signature-secret-file",
+                                        "secret", QUEUECTL_READ_BODIES, target);
+
+    queuectl_buf_text(target, "}");
+
+    return rc;
+}
+
+
+queuectl_exit_e
+queuectl_subscription_read_secret(queuectl_t *q, const char *flag,
+    const char *member, queuectl_read_e mode, queuectl_buf_t *object)
+{
+    int                 valid;
+    FILE               *file;
+    const char         *path;
+    queuectl_exit_e     rc;
+    queuectl_reader_t   reader;
+
+    path = queuectl_text(q, flag);
+    if (path == NULL) {
+        return QUEUECTL_OK;
+    }
+
+    file = strcmp(path, "-") == 0 ? stdin : fopen(path, "r");
+
+    if (file == NULL) {
+
+        /* without the path, which may be the secret itself */
+
+        queuectl_error("cannot open --%s: %s", flag, strerror(errno));
+        return QUEUECTL_FAILED;
+    }
+
+    queuectl_reader_init(&reader, file, path, mode);
+
+    valid = queuectl_reader_next(&reader)
+            && strlen(reader.line) == reader.len
+            && queuectl_buf_member_text(object, member, reader.line) != -1
+            && !queuectl_reader_next(&reader);
+
+    rc = queuectl_reader_end(&reader, QUEUECTL_OK);
+
+    if (file != stdin) {
+        (void) fclose(file);
+    }
+
+    if (rc == QUEUECTL_OK && !valid) {
+        return queuectl_usage(q, "--%s %s must have one line, with the secret",
+                              flag, path);
+    }
 
     return rc;
 }

@@ -8,7 +8,6 @@
 #include "queuectl_queues.h"
 #include "queuectl_subscriptions.h"
 
-#include <errno.h>
 #include <string.h>
 
 
@@ -36,6 +35,14 @@ static queuectl_exit_e queuectl_subscriptions_secret(queuectl_t *q,
       "batch, or raw: one message's body per request (default: batch)" },     \
     { "headers-file", 0, QUEUECTL_TEXT, "FILE",                               \
       "Custom headers, one \"Name: value\" per line (- for stdin)" },         \
+    { "attribute-header", 0, QUEUECTL_TEXT, "NAME=ATTR",                      \
+      "Raw: send an attribute as this header (repeatable)" },                 \
+    { "signature", 0, QUEUECTL_TEXT, "NAME",                                  \
+      "Raw: also sign with this queues_signature" },                          \
+    { "signature-secret-file", 0, QUEUECTL_TEXT, "FILE",                      \
+      "With --signature: its secret, on one line (- for stdin)" },            \
+    { "report-queue", 0, QUEUECTL_TEXT, "QUEUE",                              \
+      "Raw: send a report of each attempt to this queue" },                   \
     { "delivery-timeout", 0, QUEUECTL_SECONDS, "TIME",                        \
       "Timeout for each delivery, 1-60s (default: 30s)" },                    \
     { "batch-size", 0, QUEUECTL_NUMBER, "N",                                  \
@@ -71,6 +78,11 @@ static const queuectl_flag_t  queuectl_subscriptions_create_flags[] = {
 static const queuectl_flag_t  queuectl_subscriptions_update_flags[] = {
     QUEUECTL_SUBSCRIPTIONS_SETTINGS,
     { "no-headers", 0, QUEUECTL_SWITCH, NULL, "Remove all custom headers" },
+    { "no-attribute-headers", 0, QUEUECTL_SWITCH, NULL,
+      "Stop sending attributes as headers" },
+    { "no-signature", 0, QUEUECTL_SWITCH, NULL,
+      "Remove the signature of --signature, and its secret" },
+    { "no-report-queue", 0, QUEUECTL_SWITCH, NULL, "Stop sending reports" },
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -89,7 +101,8 @@ const queuectl_command_t  queuectl_subscriptions_commands[] = {
     { "subscriptions", "create", "QUEUE", 1, 1, QUEUECTL_API,
       "Deliver a queue's messages to a webhook",
       "--url or --location is required. The signing secret is shown only "
-      "once.\n\n"
+      "once.\n"
+      "The flags marked \"Raw\" need --format raw.\n\n"
       "  queuectl subscriptions create orders --url "
       "https://hooks.example.com/orders\n",
       queuectl_subscriptions_create_flags, queuectl_subscriptions_create },
@@ -111,7 +124,8 @@ const queuectl_command_t  queuectl_subscriptions_commands[] = {
       "has headers, a new host or location needs --headers-file or "
       "--no-headers.\n"
       "--retry also resets --pause-on and --pause-after, and --rate resets\n"
-      "--burst.\n",
+      "--burst. --attribute-header replaces all attribute headers, and\n"
+      "--signature replaces the signature together with its secret.\n",
       queuectl_subscriptions_update_flags, queuectl_subscriptions_update },
 
     { "subscriptions", "pause", "QUEUE|ID", 1, 1, QUEUECTL_API,
@@ -143,68 +157,32 @@ queuectl_subscriptions_settings(queuectl_t *q, queuectl_buf_t *body)
 {
     queuectl_exit_e  rc;
 
-    static const queuectl_field_t  limits[] = {
+    static const queuectl_field_t  fields[] = {
         { "batch-size", "batchSize", QUEUECTL_FIELD_NUMBER },
         { "max-concurrency", "maxConcurrency", QUEUECTL_FIELD_NUMBER },
+        { "report-queue", "reportQueueId", QUEUECTL_FIELD_TEXT },
         { NULL, NULL, 0 }
     };
 
     rc = queuectl_subscription_target(q, body);
+    rc = rc ? rc : queuectl_subscription_unset(q, "report-queue",
+                                               "no-report-queue",
+                                               "reportQueueId", body);
 
     if (rc == QUEUECTL_OK) {
         rc = queuectl_subscription_policies(q, body);
     }
 
-    return rc ? rc : queuectl_fields(q, limits, NULL, NULL, body, NULL);
+    return rc ? rc : queuectl_fields(q, fields, NULL, NULL, body, NULL);
 }
 
-
-/* from a file, because other users can see a command line */
 
 static queuectl_exit_e
 queuectl_subscriptions_import(queuectl_t *q, queuectl_buf_t *body)
 {
-    int                 valid;
-    FILE               *file;
-    const char         *path;
-    queuectl_exit_e     rc;
-    queuectl_reader_t   reader;
-
-    path = queuectl_text(q, "signing-secret-file");
-    if (path == NULL) {
-        return QUEUECTL_OK;
-    }
-
-    file = strcmp(path, "-") == 0 ? stdin : fopen(path, "r");
-
-    if (file == NULL) {
-
-        /* without the path, which may be the secret itself */
-
-        queuectl_error("cannot open --signing-secret-file: %s",
-                       strerror(errno));
-        return QUEUECTL_FAILED;
-    }
-
-    queuectl_reader_init(&reader, file, path, QUEUECTL_READ_TRIMMED);
-
-    valid = queuectl_reader_next(&reader)
-            && queuectl_buf_member_text(body, "signingSecret", reader.line)
-               != -1
-            && !queuectl_reader_next(&reader);
-
-    rc = queuectl_reader_end(&reader, QUEUECTL_OK);
-
-    if (file != stdin) {
-        (void) fclose(file);
-    }
-
-    if (rc == QUEUECTL_OK && !valid) {
-        return queuectl_usage(q, "--signing-secret-file %s must have one line, "
-                                 "with the secret", path);
-    }
-
-    return rc;
+    return queuectl_subscription_read_secret(q, "signing-secret-file",
+                                             "signingSecret",
+                                             QUEUECTL_READ_TRIMMED, body);
 }
 
 

@@ -7,6 +7,7 @@
 
 #include "../core/queuectl.h"
 #include "../text/queuectl_out.h"
+#include "../text/queuectl_reader.h"
 #include "../text/queuectl_text.h"
 
 
@@ -36,6 +37,17 @@ queuectl_exit_e queuectl_subscription_target(queuectl_t *q,
 queuectl_exit_e queuectl_subscription_policies(queuectl_t *q,
     queuectl_buf_t *body);
 void queuectl_table_policies(queuectl_table_t *t, const cJSON *subscription);
+
+/* adds a null member if the flag "none" is given, which excludes "flag" */
+
+queuectl_exit_e queuectl_subscription_unset(queuectl_t *q, const char *flag,
+    const char *none, const char *member, queuectl_buf_t *object);
+
+/* adds the only line of the flag's file, if the flag is given */
+
+queuectl_exit_e queuectl_subscription_read_secret(queuectl_t *q,
+    const char *flag, const char *member, queuectl_read_e mode,
+    queuectl_buf_t *object);
 
 
 #endif /* QUEUECTL_SUBSCRIPTIONS_H_INCLUDED_ */
