@@ -748,7 +748,7 @@ webhooks:
         - {name: EZGH-Message-Id, in: header, required: true, schema: {$ref: '#/components/schemas/Uuid'}}
         - {name: EZGH-Receive-Count, in: header, required: true, schema: {type: string, pattern: '^\d+$'}}
         - {name: EZGH-Sent-At, in: header, required: true, schema: {$ref: '#/components/schemas/Timestamp'}}
-        - {name: webhook-id, in: header, required: true, description: The messageId, schema: {$ref: '#/components/schemas/Uuid'}}
+        - {name: webhook-id, in: header, required: true, description: 'The messageId, or the attribute that target.attributeHeaders names', schema: {type: string, pattern: '^[A-Za-z0-9_:-]{1,128}$'}}
         - {name: webhook-timestamp, in: header, required: true, schema: {type: string, pattern: '^\d+$'}}
         - {name: webhook-signature, in: header, required: true, schema: {type: string, pattern: '^v1,'}}
         - {name: traceparent, in: header, description: The attribute of this name if it is valid, schema: {type: string}}
@@ -1423,6 +1423,26 @@ components:
                 Proxy, Proxy-Connection, TE, Trailer, Transfer-Encoding and Upgrade. Content-Type and User-Agent need the format raw.
               additionalProperties: {type: string}
             headerNames: {type: array, readOnly: true, items: {type: string}}
+            attributeHeaders:
+              type: [object, 'null']
+              maxProperties: 16
+              description: >-
+                Maps a header name to the message attribute that supplies its value. Needs the format raw. Header names follow the rules of
+                headers, but webhook-id is allowed. A header is omitted if its attribute is missing, is empty or has a control character.
+                An update replaces all entries; null removes them.
+              additionalProperties: {type: string}
+            signature:
+              type: [object, 'null']
+              description: A signature in the sender's own format. Needs the format raw. An update replaces it together with its secret; null removes it.
+              required: [name]
+              properties:
+                name: {type: string, description: A queues_signature without secret_file=}
+                secret: {type: string, writeOnly: true, minLength: 1, maxLength: 256, description: "1 to 256 bytes. Only the scheme svix may omit it, and then uses the subscription's signing secrets."}
+        reportQueueId:
+          type: [string, 'null']
+          description: >-
+            The name or id of another standard queue of the project, which gets a DeliveryReport for each attempt. Responses have its id.
+            Needs the format raw, and queues.messages.send on that queue. null removes it.
         batchSize: {type: integer, minimum: 1, maximum: 10}
         maxConcurrency: {type: integer, minimum: 1, maximum: 100}
         retryPolicy:
@@ -1483,7 +1503,7 @@ components:
           required: [at, class, message]
           properties:
             at: {$ref: '#/components/schemas/Timestamp'}
-            class: {type: string, enum: [http, timeout, connection, refused, tls, backlog]}
+            class: {$ref: '#/components/schemas/DeliveryErrorClass'}
             status: {type: integer}
             message: {type: string, maxLength: 200}
         lastSuccessAt: {type: [string, 'null'], format: date-time}
@@ -1506,3 +1526,29 @@ components:
         queue: {$ref: '#/components/schemas/QueueShortId'}
         deliveryId: {$ref: '#/components/schemas/Uuid'}
         messages: {type: array, minItems: 1, maxItems: 10, items: {$ref: '#/components/schemas/Message'}}
+
+    DeliveryErrorClass: {type: string, enum: [http, timeout, connection, refused, tls, backlog]}
+
+    DeliveryReport:
+      type: object
+      description: The JSON body of a message in a subscription's report queue. That message has the attribute ezgh.report, which a send cannot set.
+      required: [subscription, queue, messageId, deliveryId, receiveCount, attributes, at, durationMilliseconds, delivered]
+      properties:
+        subscription: {$ref: '#/components/schemas/SubscriptionShortId'}
+        queue: {$ref: '#/components/schemas/QueueShortId'}
+        messageId: {$ref: '#/components/schemas/Uuid'}
+        deliveryId: {$ref: '#/components/schemas/Uuid'}
+        receiveCount: {type: integer}
+        attributes: {type: object, description: "The event's attributes, except those that begin with ezgh.", additionalProperties: {type: string}}
+        at: {$ref: '#/components/schemas/Timestamp'}
+        durationMilliseconds: {type: integer, minimum: 0}
+        delivered: {type: boolean}
+        status: {type: integer, description: Present if the endpoint responded}
+        error:
+          type: object
+          description: Present after a failure
+          required: [class, message]
+          properties:
+            class: {$ref: '#/components/schemas/DeliveryErrorClass'}
+            message: {type: string, maxLength: 200}
+        pausedBy: {type: string, enum: [pauseOn, pauseAfterSeconds], description: Present if this attempt paused the subscription}

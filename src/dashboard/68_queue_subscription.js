@@ -5,6 +5,7 @@ function subscriptionCard(page, onChange) {
   const box = h("div", {}, card("Subscription", { "aria-busy": "true" }, h("p", { class: "muted" }, "…")))
   let is
   let drawn = ""
+  let reportQueue = {}
 
   // only what has changed is drawn anew: somebody may have the focus in it
 
@@ -15,8 +16,9 @@ function subscriptionCard(page, onChange) {
     if (text === drawn && !force) return
     const inside = box.contains(document.activeElement) ? document.activeElement.textContent : null
     drawn = text
+    if (now?.reportQueueId && now.reportQueueId !== reportQueue.id) reportQueue = { id: now.reportQueueId, node: reportQueueLink(now.reportQueueId) }
     box.replaceChildren(card("Subscription", { head: now ? badges(now) : [] },
-      now ? described(now) : unsubscribed(), now && actions(now)))
+      now ? described(now, reportQueue.node) : unsubscribed(), now && actions(now)))
     if (inside) [...box.querySelectorAll("button")].find((b) => b.textContent === inside)?.focus()
   }
 
@@ -67,7 +69,16 @@ const existingSecretField = () => field("signingSecret", "Existing signing secre
   wide: true, type: "password", hint: "Optional: a whsec_ secret that the endpoint already has. Leave empty to generate one.",
 })
 
-function described(s) {
+/** @param {string} id */
+function reportQueueLink(id) {
+  const node = h("span", {}, id)
+  get(queueAt(id)).then((queue) => node.replaceChildren(queueLink(queue)), (error) => {
+    if (error.status === 404) node.textContent = "a deleted queue"
+  })
+  return node
+}
+
+function described(s, reportQueue) {
   return [
     lastErrorNote(s.status),
     s.warning && note(s.warning, "warn"),
@@ -75,6 +86,10 @@ function described(s) {
       [s.target.kind === "location" ? "Location" : "Endpoint", h("span", { class: "mono" }, s.target.name ?? s.target.url)],
       ["Format", s.unwrap ? "Original request (unwrap)" : s.target.format === "raw" ? "Raw" : "Batch"],
       ["Headers", s.target.headerNames?.join(", ") ?? "none"],
+      s.target.attributeHeaders && ["Attribute headers", Object.entries(s.target.attributeHeaders)
+        .map(([header, attribute]) => h("div", {}, `${header} from `, h("code", {}, attribute)))],
+      s.target.signature && ["Signature", s.target.signature.name],
+      s.reportQueueId && ["Report queue", reportQueue],
       ["Last success", moment(s.status.lastSuccessAt)],
       s.status.failingSince && ["Failing since", moment(s.status.failingSince)],
       s.status.pausedBy && ["Paused by", PAUSE_CAUSES[s.status.pausedBy] ?? s.status.pausedBy],
@@ -96,7 +111,7 @@ function subscriptionFields(s) {
   })
   const url = field("target.url", "Endpoint", {
     wide: true, type: "url", value: s?.target.url ?? "", placeholder: "https://hooks.example.com/queues/orders",
-    hint: "An HTTPS URL with a public hostname and a trusted certificate, or http://localhost:PORT if the server allows it.",
+    hint: "An HTTPS URL with a public hostname and a trusted certificate, or an http:// URL if the server allows it.",
   })
   const keep = s?.target.headerNames && field("keepHeaders", "Keep the stored headers", {
     type: "checkbox", wide: true, value: true,

@@ -38,6 +38,7 @@ my $p = NgxQueues::Push->new(workers => 2,
             . ' queues_schedule leap-day o/schedules/reports "cron=0 9 29 2 *"'
             . ' time_zone=Europe/Berlin;'
             . " queues_signature hub github secret_file=$dir/secret;"
+            . ' queues_signature acme hmac header=Acme-Signature;'
             . ' queues_queue o/inbox/inbox retention=14d push=app retry=1h;'
             . ' queues_queue o/inbox/archive;'
             . ' queues_queue o/replay/inbox; queues_queue o/replay/archive;'

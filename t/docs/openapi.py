@@ -118,5 +118,9 @@ def main():
             value = delivery["headers"].get(header["name"].lower())
             validate(header["name"], header["schema"], value)
 
+    schema = strict(DOCUMENT["components"]["schemas"]["DeliveryReport"])
+    for report in RECORDING["reports"]:
+        validate("report", schema, report)
+
 
 main()

@@ -16,6 +16,7 @@ use NgxQueues::Wait;
 chdir $NgxQueues::Process::top or die "chdir: $!\n";
 
 my $site = NgxQueues::Push->new(http => 'queues_gate o/p/app; queues_backlog o/files disk after=0;'
+                                . 'queues_signature own hmac header=X-Own;'
                                 . 'queues_backlog_path %%DIR%%/files min_free=0 keep=0;');
 my $project = '/v1/organizations/o/projects/p';
 my %recording;
@@ -168,6 +169,25 @@ call(POST => "$project/queues/raw/messages", { body => 'a', attributes =>
 push @{ $recording{deliveries} }, map { +{ headers => $_->{headers}, json => undef } }
     $hook->endpoint->wait(1, path => $hook->path . '/raw');
 is($recording{deliveries}[-1]{headers}{tracestate}, 'a=b', 'a raw delivery is recorded');
+
+call(POST => "$project/queues", { name => $_ }) for qw/reported reports/;
+$hook->endpoint->on($hook->path . '/reported', {}, { status => 410 });
+
+my $reported = call(POST => "$project/subscriptions", {
+    queueId => 'reported', reportQueueId => 'reports',
+    retryPolicy => { delaysSeconds => [3600], pauseOn => [410] },
+    target => { url => $hook->url . '/reported', format => 'raw',
+                attributeHeaders => { 'X-Event' => 'type' },
+                signature => { name => 'own', secret => 'hush' } } })->{subscription};
+
+call(POST => "$project/queues/reported/messages", { body => $_, attributes => { type => 'a' } })
+    for qw/accepted gone/;
+wait_for { call(GET => "$project/queues/reports")->{counts}{visible} == 2 };
+$recording{reports} = [map { JSON::PP::decode_json($_->{body}) }
+                           @{ call(GET => "$project/queues/reports/messages")->{messages} }];
+is(scalar @{ $recording{reports} }, 2, 'so are reports');
+call(PATCH => "$project/subscriptions/$reported",
+     { reportQueueId => undef, target => { attributeHeaders => undef, signature => undef } });
 
 my $on_disk = '/v1/organizations/o/projects/files/queues';
 

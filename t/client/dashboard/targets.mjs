@@ -47,4 +47,23 @@ export async function targets(t) {
   await input("Keep the stored headers").uncheck()
   await save()
   t.is(await stored(), { kind: "https", url, timeoutSeconds: 5 }, "a URL without headers")
+
+  const reports = await t.api("POST", "/queues", { name: "attempts" })
+  const path = `/subscriptions/${(await t.api("GET", "/subscriptions")).subscriptions[0].subscription}`
+  const attributeHeaders = { "X-Acme-Event": "type", "webhook-id": "eventId" }
+  const row = (term) => within(page, "Subscription").locator(`dt:text-is("${term}") + dd`)
+  await t.api("PATCH", path, { reportQueueId: "attempts", target: { format: "raw", attributeHeaders, signature: { name: "acme", secret: "hush" } } })
+  await page.reload()
+  await row("Report queue").getByRole("link", { name: "attempts" }).waitFor()
+  t.is(await row("Attribute headers").innerText(), "X-Acme-Event from type\nwebhook-id from eventId", "the attribute headers are shown")
+  t.is(await row("Signature").innerText(), "acme", "so is the signature's name")
+  await t.shot(page, "sender")
+
+  await edit()
+  await input("Format").selectOption("batch")
+  await rejected("Save", /raw/, "they need the raw format")
+  await input("Format").selectOption("raw")
+  await save()
+  const { target, reportQueueId } = await t.api("GET", path)
+  t.is([target.attributeHeaders, target.signature, reportQueueId], [attributeHeaders, { name: "acme" }, reports.queueId], "an edit keeps them")
 }
