@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The commands of docs/guides/customers.md, and the rest of sender.py.
+# The commands of docs/guides/customers.md, and the rest of its two programs.
 
 use strict;
 use warnings;
@@ -10,10 +10,13 @@ use Test::More;
 use NgxQueues::Docs 'blocks';
 use NgxQueues::Docs::Guides;
 use NgxQueues::Endpoint;
+use NgxQueues::Process qw/spawn reap slurp free_port/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
 my $guides = NgxQueues::Docs::Guides->new;
+my $top = $NgxQueues::Process::top;
+my $dir = $guides->dir;
 my $shell = $guides->shell;
 my $server = NgxQueues::Server->new(redis => { clock => 1 },
                                     http => 'queues_push_allow_localhost on;');
@@ -22,9 +25,11 @@ my $project = '/v1/organizations/acme/projects/shop';
 my @blocks = blocks('docs/guides/customers.md');
 my ($emit) = grep { $_->{text} =~ /sender emit/ } @blocks;
 
+local $ENV{PYTHONDONTWRITEBYTECODE} = 1;
+
 $shell->of($server);
 $guides->{ports}{8080} = $server->port;
-symlink "$NgxQueues::Process::top/docs", $guides->dir . '/docs';
+symlink "$top/$_", "$dir/$_" for qw/docs src/;
 
 # The second retry is 5 minutes away, so the next steps do not race it.
 
@@ -40,20 +45,40 @@ ok((grep { $_->{subscriptions} && $_->{subscriptions}[0]{status}{failingSince} }
    'the list shows the failing endpoint');
 
 sub sender {
-    my ($arguments) = @_;
+    my ($arguments, $max_backlog) = @_;
 
     my ($result) = $shell->run('QUEUES_PROJECT=acme/shop ENDPOINTS=run/endpoints.sqlite '
-                               . "MAX_BACKLOG=1 python3 docs/guides/customers/sender.py $arguments");
+                               . 'MAX_BACKLOG=' . ($max_backlog // 1000)
+                               . " python3 docs/guides/customers/sender.py $arguments");
 
     return $result->{ok} ? $result->{out} : "failed: $result->{out}";
 }
+
+sub is_empty {
+    my ($name) = @_;
+
+    return sender("failures $name") eq '';
+}
+
+my $consumer = spawn({ out => "$dir/reports.log", env => {
+    QUEUES_URL => $server->url, QUEUES_KEY => $server->key, QUEUES_PROJECT => 'acme/shop',
+    ENDPOINTS => "$dir/run/endpoints.sqlite", PYTHONPATH => "$top/src/clients/python",
+} }, 'python3', "$top/docs/guides/customers/reports.py");
+
+my $closed = 'http://localhost:' . free_port() . '/hooks';
+
+like(sender("add globex $closed invoice.paid"), qr/^whsec_/, 'a removed endpoint is added again');
 
 my $endpoint = NgxQueues::Endpoint->new(plain => 1);
 my $add = 'add acme http://localhost:' . $endpoint->port . '/hooks invoice.paid';
 
 $endpoint->on('/hooks', { status => 410 }, {});
-like(sender($add), qr/^whsec_/, 'another endpoint');
+like(sender($add, 1), qr/^whsec_/, 'another endpoint');
 like(sender($add), qr/^The endpoint exists/, 'adding it is idempotent');
+like(sender("add acme $closed a"), qr/^failed: .*another URL/, 'but not with another URL');
+like(sender("add $_ $closed a"), qr/^failed: .*another use/, "$_ cannot be an endpoint")
+    for qw/webhook-reports acme-dead/;
+like(sender('remove webhook-reports'), qr/^failed: .*no endpoint/, 'nor be removed as one');
 
 my $sent = sender('emit invoice.paid evt-2 2');
 my ($id) = $sent =~ /\Aacme (\S+)\nglobex \S+$/ or diag $sent;
@@ -68,6 +93,11 @@ my $subscription = wait_for {
     $is->{status}{pausedBy} && $is->{status}{failingSince} && $is->{subscription};
 };
 
+ok((wait_for { slurp("$dir/reports.log") =~ /^acme is paused$/m }), 'the pause is reported');
+like(sender("resend acme $id"), qr/^$id waits for the subscription to be resumed/,
+     'a resend says that it waits for the pause');
+like(sender('failures acme'), qr/\Awaiting $id .*410$/, 'and the event is still listed');
+
 $server->redis->advance(7 * 86400 + 1);
 
 my ($dead) = wait_for {
@@ -77,8 +107,62 @@ my ($dead) = wait_for {
 
 $client->post("$project/subscriptions/$subscription/resume", {});
 is(sender("resend acme $dead"), '', 'an expired event is a dead letter, and is resent');
-is(($endpoint->wait(2))[1]{headers}{'webhook-id'}, $id, 'with the id that emit printed');
+is(($endpoint->wait(2))[1]{headers}{'webhook-id'}, 'evt-2', "with the event's id");
+wait_for { is_empty('acme') };
 like(sender("resend acme $dead"), qr/^failed: .* is neither/, 'but only once');
+
+sender('emit invoice.paid evt-4 4');
+wait_for { is_empty('acme') };
+sender('replay acme invoice.paid evt-4 4');
+is(($endpoint->wait(4))[3]{headers}{'webhook-id'}, 'evt-4', 'a delivered event is sent again');
+wait_for { is_empty('acme') };
+
+my $queue = $client->get("$project/queues/acme")->{json}{queue};
+
+$client->post("$project/queues/webhook-reports/messages", { body =>
+    qq({"deliveryId": "a", "queue": "$queue", "messageId": "b", "at": "c", "status": 200,
+        "attributes": {"eventId": "forged"}}) });
+$endpoint->on('/hooks', { status => 204 }, { status => 400, body => 'No.' });
+is(sender('test acme'), "The endpoint returned 204.\n", 'a test event succeeds');
+is(sender('test acme'), "failed: The endpoint returned 400. No.\n", 'or fails');
+ok(is_empty('acme'), 'and is then deleted');
+is(sender('attempts acme') =~ s/^\S+ |(?<=test)-\S+//mgr, <<'END', "only nginx's reports are stored");
+evt-2 The endpoint returned 410.
+evt-2 200
+evt-4 200
+evt-4 200
+test 204
+test The endpoint returned 400. No.
+END
+
+$client->post("$project/subscriptions/$subscription/pause", {});
+like(sender('test acme 0'), qr/^failed: No report came\..* 400/, 'no report: the last error');
+ok(is_empty('acme'), 'and no test event is left');
+
+$client->delete("$project/queues/$_") for qw/acme acme-dead/;
+like(sender('add acme ftp://localhost/ order.paid'), qr/^failed: 400/, 'an add fails halfway');
+like(sender("add acme $closed order.paid"), qr/^whsec_/, 'and is repeated, after a deletion');
+unlike(sender('emit invoice.paid evt-5 5'), qr/acme/, 'without the former types');
+
+# These open the circuit breaker, and fill more than one page. A listing can miss
+# the event that is being probed.
+
+$client->post("$project/queues/acme/messages", { messages => [({ body => '{}' }) x 10] })
+    for 1 .. 17;
+
+my $listed = wait_for {
+    my $text = sender('failures acme');
+
+    170 == (() = $text =~ /\t(?:connection|Could not connect.*)$/mg) && $text;
+};
+my ($waiting) = $listed =~ /.*^waiting (\S+)/ms;
+
+is($listed =~ tr/\n//, 170, 'during an outage, each event is listed once, with the error');
+ok((wait_for { sender("resend acme $waiting") =~ /^$waiting waits for the endpoint.*refused/ }),
+   'and a resend says what it waits for');
+
+kill TERM => $consumer;
+is(reap($consumer, 60), 0, 'the consumer stops') or diag slurp("$dir/reports.log");
 
 $server->finish;
 done_testing;
