@@ -16,7 +16,7 @@ TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
     docs/node docs/python packages/* docs/openapi pubsub/grpc_* compat/grpc \
     admin/prometheus admin/agreement pubsub/*client pubsub/push_oidc push/clients \
     push/location_modules \
-    push/location_php queen/client sqs/*client queues/consumer_loop \
+    push/location_php push/*client queen/client sqs/*client queues/consumer_loop \
     enqueue/*client replies/*client gates/apps*)
 
 # These take long: soaks, model runs, C programs to compile, exhaustive fault
@@ -130,9 +130,9 @@ PACKAGES_SOAK := $(call tests,packages/faults)
 OLD_UPGRADE_TESTS := $(filter-out t/compat/0.5.0/%, \
                          $(call tests,compat/* compat/*/*))
 
-# It also runs this, whose npm packages take minutes to install.
+# It also runs these, whose npm packages take minutes to install.
 
-SENDER_TESTS := $(call tests,enqueue/senders_client)
+SENDER_TESTS := $(call tests,enqueue/senders_client push/customers_client)
 
 # CI runs "make test", and the three lists below. So the files of "make test"
 # run with and without sanitizers, and every other file runs once.
