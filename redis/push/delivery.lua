@@ -456,8 +456,8 @@ end
 -- the owner any more.  Where the subscription or the queue is gone, what is
 -- left of them is done all the same.
 -- Cost: as of ack, visibility and receive together.
--- finish optionally replaces Delivery.finish().  A second result is the number of
--- acknowledged messages.
+-- finish optionally replaces Delivery.finish().  A second result says whether it
+-- acknowledged a message or recorded the first one's failure, which no repeat does.
 function Delivery.push_settle(root, args, finish)
     local k, _, _, _, new_token, token, q, gen, outcome, window, ok =
         unpack(args, 1, 11)
@@ -510,6 +510,7 @@ function Delivery.push_settle(root, args, finish)
     end
 
     local was_open = open and 1 or 0
+    local has_recorded = done > 0 or failed[1] and failed[1].failures
 
     if open and blames_endpoint and not s.x
         and Failing.extend_series(root, k, now)
@@ -522,9 +523,9 @@ function Delivery.push_settle(root, args, finish)
                                   { was_open })
 
         if fine and not reply.err then
-            return reply, done
+            return reply, has_recorded
         end
     end
 
-    return { was_open, Delivery.NONE, now }, done
+    return { was_open, Delivery.NONE, now }, has_recorded
 end

@@ -64,10 +64,11 @@ end
 
 
 -- Adds pausedBy to the report of a single settle, and returns whether to store it.
--- status and acknowledged are that settle's results.
-local function complete(report, key, status, acknowledged)
-    -- Its first call has run, and only the reply was lost.
-    if report.is_repeat and status == 0 and acknowledged == 0 then
+-- status and has_recorded are that settle's results.
+local function complete(report, key, status, has_recorded)
+    -- Its first call has run, and only the reply was lost.  The status alone cannot show
+    -- that, because an expired ownership lease also closes the delivery.
+    if report.is_repeat and status == 0 and not has_recorded then
         return false
     end
 
@@ -155,14 +156,14 @@ function Reports.push_report(root, args)
 
     local id = settlement[1]
     local settle = name == 'push_done' and Deliveries.push_done or Delivery.push_settle
-    local reply, acknowledged = settle(root, settlement)
+    local reply, has_recorded = settle(root, settlement)
 
     if reply.err then
         return reply
     end
 
     if name == 'push_settle'
-        and not complete(reports[1], Keys.subscription(root, id), reply[1], acknowledged)
+        and not complete(reports[1], Keys.subscription(root, id), reply[1], has_recorded)
     then
         reports = {}
     end

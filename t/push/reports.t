@@ -121,25 +121,27 @@ subtest 'reports cause no reports' => sub {
     is(join(' ', map { scalar $_->requests } @hooks), '1 1', 'an event and its report');
 };
 
-subtest 'a repeated settle' => sub {
-    my $hook = subscribe();
+sub repeated_settle {
+    my ($status) = @_;
+
+    my $hook = subscribe(retryPolicy => { delaysSeconds => [86_400] });
     my $redis = $hook->queue->redis;
     my $messages = $hook->queue->key =~ s/:h:/:m:/r . ':' . $hook->queue->generation;
     my $calls = NgxQueues::Calls->new($server->redis);
 
-    $hook->on({ hold => 'settle' });
+    $hook->on({ status => $status, hold => 'settle' });
     $hook->send('event');
     $hook->wait(1);
     $redis->call('RENAME', $messages, "$messages:saved");
     $redis->call('SET', $messages, 'in the way');
     $hook->endpoint->release('settle');
-    ok((wait_for { $server->error_log =~ /WRONGTYPE.*push_report/ }), 'the first call fails');
+    ok((wait_for { (() = $calls->seen('push_report')) > 1 } 30), 'the first call fails');
 
     # This is what a lost ownership lease does.
     $redis->call('ZREMRANGEBYSCORE', $hook->queue->root . ':pd:' . substr($hook->is('subscription'), 4), 0, 1e15);
     $redis->call('RENAME', "$messages:saved", $messages);
-    ok($hook->done(30), 'a later one succeeds');
-    is(scalar(take(1)), 1, '... and stores the report');
+    is_deeply([ map { $_->{status} } take(1) ], [$status], 'a later one stores the report');
+    is($hook->counts, $status == 200 ? '0 0 0' : '0 1 0', '... and the result');
 
     my $call = ($calls->seen('push_report'))[-1];
     my %library = @{ ($server->redis->primaries)[0]->client->call('FUNCTION', 'LIST')->[0] };
@@ -147,7 +149,11 @@ subtest 'a repeated settle' => sub {
 
     is("@{ $redis->call('FCALL', $name, 1, $call->{key}, @{ $call->{args} }) }[-3 .. -1]", '0 0 0',
        'after a lost reply, it stores no second one');
-};
+
+    return;
+}
+
+subtest "a repeated settle after $_" => \&repeated_settle, $_ for 200, 500;
 
 subtest 'a full or deleted queue' => sub {
     my $small = queue(maxBacklog => 3);
