@@ -14,13 +14,15 @@ use NgxQueues::Metrics;
 use NgxQueues::Process 'free_port';
 use NgxQueues::Push;
 use NgxQueues::Queue;
+use NgxQueues::Sqs;
 use NgxQueues::Wait;
 
 my $limited = 'qk_limited-0123456789abcdefghijklmnopq';
+my %sqs = NgxQueues::Sqs::server_options();
 my $site = NgxQueues::Push->new(workers => 2, clock => 1,
     keys => [ sha256_hex($limited) . ' limited * o/p/team-*' ],
-    http => 'queues_project_limit o/small memory=256k;',
-    locations => 'location / { queues_api; } location = /metrics { queues_metrics; }'
+    http => "$sqs{http} queues_project_limit o/small memory=256k;",
+    locations => "$sqs{locations} location = /metrics { queues_metrics; }"
                  . 'location = /in { queues_enqueue o/p/inbox request; }');
 my $server = $site->server;
 my $metrics = NgxQueues::Metrics->new($site->client);
@@ -85,6 +87,20 @@ subtest 'a stored request' => sub {
     subscribe(queue => { name => 'inbox' });
     $site->client->post('/in', 'x');
     is_deeply([ map { $_->{attributes} } take(1) ], [ {} ], 'its report has no "ezgh." attributes');
+};
+
+subtest 'an import and an SQS consumer' => sub {
+    my ($original, $imported) = (queue(), queue());
+    my $hook = subscribe(reportQueueId => $original->name);
+
+    $hook->send('event');
+    ok($hook->done(30), 'delivered');
+    $imported->post('/messages/import', { messages => $original->get('/messages')->{json}{messages} });
+
+    is_deeply(NgxQueues::Sqs->new($server)->call(ReceiveMessage => QueueUrl => $_->name,
+                  MessageAttributeNames => ['All'])->{Messages}[0]{MessageAttributes},
+              { 'ezgh.report' => { DataType => 'String', StringValue => $hook->is('subscription') } },
+              'the attribute identifies a report') for $original, $imported;
 };
 
 subtest 'pauseOn' => sub {

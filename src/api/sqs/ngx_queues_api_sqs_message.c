@@ -332,6 +332,7 @@ ngx_queues_sqs_unpack_attributes(ngx_queues_sqs_t *sqs, ngx_str_t *stored,
                 || ngx_queues_base_request_find(&name)
                 || ngx_queues_text_is(&name, NGX_QUEUES_BASE_SCHEDULE)
                 || ngx_queues_text_is(&name, NGX_QUEUES_BASE_SCHEDULED_FOR)
+                || ngx_queues_text_is(&name, NGX_QUEUES_BASE_REPORT)
                 || ngx_queues_text_is(&name, NGX_QUEUES_BASE_ENCODING)))
         {
             item = ngx_array_push(&items);
