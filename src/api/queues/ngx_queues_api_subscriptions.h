@@ -97,7 +97,8 @@ ngx_int_t ngx_queues_api_read_rate_limit(ngx_queues_api_input_t *in,
 
 /*
  * The field types of "target.attributeHeaders", "target.signature" and
- * "reportQueueId" are like them.
+ * "reportQueueId".  The member has no data if the field is missing, and is empty
+ * if it is null.
  */
 ngx_int_t ngx_queues_api_read_attribute_headers(ngx_queues_api_input_t *in,
     void *member);
@@ -124,14 +125,17 @@ void ngx_queues_api_with_report_queue(ngx_queues_api_t *api,
 ngx_int_t ngx_queues_api_report_queue_check(ngx_queues_api_t *api,
     ngx_queues_store_target_t *target, ngx_str_t *uuid);
 
-/* Its UUID; empty if there is none. */
+/* The report queue's UUID; empty if there is none. */
 ngx_str_t ngx_queues_api_report_queue_id(ngx_queues_store_target_t *target);
 
-/* Checks that only the format "raw" has them.  current is NULL in a create. */
+/*
+ * Rejects attribute headers, a signature or a report queue without the format
+ * "raw".  current is NULL in a create.
+ */
 ngx_int_t ngx_queues_api_raw_settings_check(ngx_queues_api_t *api,
     ngx_queues_store_target_t *given, ngx_queues_store_target_t *current);
 
-/* Writes those that are members of "target". */
+/* Writes "attributeHeaders" and "signature", if the target has them. */
 void ngx_queues_api_raw_settings_write(ngx_queues_json_t *out,
     ngx_queues_store_target_t *target);
 
