@@ -257,6 +257,7 @@ end
 -- has it, or than Pub/Sub or a retry policy (run.longest) allows; those that
 -- were received as often as it allows at once, as these move to its dead-letter
 -- queue.  So do those that would expire before the retry of a retry policy.
+-- Sets run.has_recorded if the first message's failure is new, or dead-letters it.
 local function put_off(root, p, run, failure, now)
     local most = run.longest or p.sub and Delivery.LONGEST
                  or p.vt > 0 and p.vt * 1000 or AGAIN
@@ -288,7 +289,10 @@ local function put_off(root, p, run, failure, now)
         end
     end
 
-    Receipt.move_run(root, run, now, {})
+    local moved = {}
+
+    Receipt.move_run(root, run, now, moved)
+    run.has_recorded = run[1].failures or dead[1] and moved[1]
 
     if dead[1] and not p.fifo then          -- on a FIFO queue they have moved
         pcall(Count.catch_up, Keys.load_plan(root, p.q), now, Limits.PACK)
@@ -457,7 +461,7 @@ end
 -- left of them is done all the same.
 -- Cost: as of ack, visibility and receive together.
 -- finish optionally replaces Delivery.finish().  A second result says whether it
--- acknowledged a message or recorded the first one's failure, which no repeat does.
+-- acknowledged a message or recorded the first one's failure.
 function Delivery.push_settle(root, args, finish)
     local k, _, _, _, new_token, token, q, gen, outcome, window, ok =
         unpack(args, 1, 11)
@@ -510,7 +514,7 @@ function Delivery.push_settle(root, args, finish)
     end
 
     local was_open = open and 1 or 0
-    local has_recorded = done > 0 or failed[1] and failed[1].failures
+    local has_recorded = done > 0 or failed.has_recorded
 
     if open and blames_endpoint and not s.x
         and Failing.extend_series(root, k, now)

@@ -138,9 +138,9 @@ subtest 'reports cause no reports' => sub {
 };
 
 sub repeated_settle {
-    my ($status) = @_;
+    my ($status, $counts, %queue) = @_;
 
-    my $hook = subscribe(retryPolicy => { delaysSeconds => [86_400] });
+    my $hook = subscribe(queue => \%queue, retryPolicy => { delaysSeconds => [86_400] });
     my $redis = $hook->queue->redis;
     my $messages = $hook->queue->key =~ s/:h:/:m:/r . ':' . $hook->queue->generation;
     my $calls = NgxQueues::Calls->new($server->redis);
@@ -157,7 +157,7 @@ sub repeated_settle {
     $redis->call('ZREMRANGEBYSCORE', $hook->queue->root . ':pd:' . substr($hook->is('subscription'), 4), 0, 1e15);
     $redis->call('RENAME', "$messages:saved", $messages);
     is_deeply([ map { $_->{status} } take(1) ], [$status], 'a later one stores the report');
-    is($hook->counts, $status == 200 ? '0 0 0' : '0 1 0', '... and the result');
+    is($hook->counts, $counts, '... and the result');
 
     my $call = ($calls->seen('push_report'))[-1];
     my %library = @{ ($server->redis->primaries)[0]->client->call('FUNCTION', 'LIST')->[0] };
@@ -169,7 +169,10 @@ sub repeated_settle {
     return;
 }
 
-subtest "a repeated settle after $_" => \&repeated_settle, $_ for 200, 500;
+subtest 'a repeated settle of a success' => \&repeated_settle, 200, '0 0 0';
+subtest '... of a failure' => \&repeated_settle, 500, '0 1 0';
+subtest '... of a last attempt' => \&repeated_settle, 500, '0 0 0',
+    redrivePolicy => { deadLetterQueueId => queue()->name, maxReceiveCount => 1 };
 
 subtest 'a full or deleted queue' => sub {
     my $small = queue(maxBacklog => 3);
