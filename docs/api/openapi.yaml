@@ -1490,6 +1490,7 @@ components:
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
         unwrap: {type: boolean, const: true, description: "Present if the target has unwrap on this node. Each delivery is then one original request, not a batch."}
         warning: {type: string, description: 'Present if messages would expire before their last retry, if the queue has a rateLimit, or if only the queue has a retryPolicy'}
+        problems: {$ref: '#/components/schemas/Problems', description: 'Only from get, and only with a reportQueueId'}
         signingSecret: {type: [string, 'null'], description: Only from create and rotate-secret; null for a repeated Idempotency-Key}
         standardWebhooksSecret: {type: [string, 'null'], description: 'The same key in padded base64, for Standard Webhooks libraries'}
 

@@ -44,8 +44,12 @@ sub take {
 sub problem {
     my ($hook) = @_;
 
-    return join '', map { $_->{message} } grep { $_->{code} eq 'reports_dropped' }
-        @{ $hook->queue->get('')->{json}{problems} };
+    my ($own, $of_queue) = map { [ grep { $_->{code} eq 'reports_dropped' } @{ $_->{problems} } ] }
+        $hook->get, $hook->queue->get('')->{json};
+
+    is_deeply($own, $of_queue, 'the subscription and its queue agree');
+
+    return join '', map { $_->{message} } @$own;
 }
 
 sub failures {

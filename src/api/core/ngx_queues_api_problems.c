@@ -285,6 +285,25 @@ ngx_queues_api_problems_write(ngx_queues_json_t *out,
 
 
 void
+ngx_queues_api_push_problems_write(ngx_queues_json_t *out,
+    ngx_queues_store_verdict_t *verdict)
+{
+    ngx_queues_store_problem_t *stored = verdict->problems.elts;
+
+    ngx_uint_t                 i;
+    ngx_queues_api_problems_t  problems = { .nelts = 0 };
+
+    for (i = 0; i < verdict->problems.nelts; i++) {
+        if (ngx_queues_text_is(&stored[i].scope, "push")) {
+            ngx_queues_api_problem_add(&problems, &stored[i]);
+        }
+    }
+
+    ngx_queues_api_problems_write(out, &problems);
+}
+
+
+void
 ngx_queues_api_verdict_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     ngx_str_t *name, ngx_queues_store_totals_t *totals,
     ngx_queues_store_verdict_t *verdict)

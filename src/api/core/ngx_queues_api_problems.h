@@ -60,6 +60,10 @@ void ngx_queues_api_gate_problems(ngx_queues_conf_main_t *qmcf,
 void ngx_queues_api_problems_write(ngx_queues_json_t *out,
     ngx_queues_api_problems_t *problems);
 
+/* Writes those "problems" of a queue that are about its subscription. */
+void ngx_queues_api_push_problems_write(ngx_queues_json_t *out,
+    ngx_queues_store_verdict_t *verdict);
+
 /*
  * Adds "problems" and the other members of a verdict to an open object.  name
  * is NULL for a Pub/Sub subscription.

@@ -1,5 +1,7 @@
 
 #include "ngx_queues_api_subscriptions.h"
+#include "../core/ngx_queues_api_problems.h"
+#include "../../store/queue/ngx_queues_store_status.h"
 
 
 #define NGX_QUEUES_API_SUBSCRIPTION  "/v1/organizations/{org}/projects"       \
@@ -214,6 +216,18 @@ ngx_queues_api_subscription_note(ngx_queues_api_t *api,
 }
 
 
+static void
+ngx_queues_api_subscription_begin(ngx_queues_api_t *api, ngx_queues_json_t *out,
+    ngx_queues_store_subscription_t *subscription)
+{
+    ngx_queues_api_subscription_note(api, subscription);
+    ngx_queues_api_subscription_diagnose(api, subscription);
+
+    ngx_queues_api_begin(api, out, 512);
+    ngx_queues_api_subscription_write(api, out, subscription);
+}
+
+
 /* of all calls that answer with the subscription as it is now */
 
 static void
@@ -222,13 +236,55 @@ ngx_queues_api_subscription_done(ngx_queues_api_t *api,
 {
     ngx_queues_json_t  out;
 
-    ngx_queues_api_subscription_note(api, result->reply);
-    ngx_queues_api_subscription_diagnose(api, result->reply);
-
-    ngx_queues_api_begin(api, &out, 512);
-    ngx_queues_api_subscription_write(api, &out, result->reply);
+    ngx_queues_api_subscription_begin(api, &out, result->reply);
 
     (void) ngx_queues_api_end(api, NGX_HTTP_OK, &out);
+}
+
+
+/* A damaged queue must not hide its subscription. */
+
+static void
+ngx_queues_api_subscription_checked(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_statuses_t *reply = result->reply;
+
+    ngx_queues_store_status_t  *status;
+
+    if (result->code == NGX_QUEUES_STORE_OK && reply->queues.nelts) {
+        status = reply->queues.elts;
+        ngx_queues_api_push_problems_write(api->data, &status->verdict);
+    }
+
+    (void) ngx_queues_api_end(api, NGX_HTTP_OK, api->data);
+}
+
+
+static void
+ngx_queues_api_subscription_found(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_store_subscription_t *found = result->reply;
+
+    ngx_queues_json_t            *out;
+    ngx_queues_store_statuses_t   args = { .queues = { &found->queue, 1 } };
+
+    /* without reports, "state" and "status" show all that can be wrong */
+
+    if (found->target.report_queue.len == 0) {
+        ngx_queues_api_subscription_done(api, result);
+        return;
+    }
+
+    out = ngx_queues_api_context(api, sizeof(ngx_queues_json_t));
+    if (out == NULL) {
+        return;
+    }
+
+    ngx_queues_api_subscription_begin(api, out, found);
+    ngx_queues_api_invoke_any(api, ngx_queues_store_queue_status, &args,
+                              ngx_queues_api_subscription_checked);
 }
 
 
@@ -236,7 +292,7 @@ static void
 ngx_queues_api_subscription_get(ngx_queues_api_t *api)
 {
     ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
-                          ngx_queues_api_subscription_done);
+                          ngx_queues_api_subscription_found);
 }
 
 
