@@ -139,6 +139,13 @@ $client->post("$project/subscriptions/$subscription/pause", {});
 like(sender('test acme 0'), qr/^failed: No report came\..* 400/, 'no report: the last error');
 ok(is_empty('acme'), 'and no test event is left');
 
+$endpoint->on('/hooks', {});
+$client->post("$project/subscriptions/$subscription/resume", {});
+$client->delete("$project/queues/webhook-reports");
+like(sender('test acme 0'), qr/^failed: acme sends no reports/, 'a deleted report queue is named');
+sender($add);
+is(sender('test acme'), "The endpoint returned 200.\n", 'and an add reconnects the endpoint');
+
 $client->delete("$project/queues/$_") for qw/acme acme-dead/;
 like(sender('add acme ftp://localhost/ order.paid'), qr/^failed: 400/, 'an add fails halfway');
 like(sender("add acme $closed order.paid"), qr/^whsec_/, 'and is repeated, after a deletion');

@@ -126,6 +126,9 @@ def add(name: str, url: str, *types: str) -> None:
     if not created and subscription["target"].get("url") != url:
         sys.exit(f"{name} exists with another URL. To change it: "
                  f"queuectl subscriptions update {name} --url URL")
+    if not created:  # a report queue that was created again has a new id
+        api("PATCH", f"/subscriptions/{subscription['subscription']}",
+            {"reportQueueId": REPORTS})
     queue = subscription["queue"]
     database.executemany("INSERT OR REPLACE INTO endpoints VALUES (?, ?, ?)",
                          [(event_type, name, queue) for event_type in types])
@@ -225,7 +228,12 @@ def attempts(name: str) -> None:
 def test(name: str, seconds: str = "35") -> None:
     """The default wait is a little longer than a delivery's timeout."""
     deadline = time.monotonic() + float(seconds)
-    queue = subscription_of(name)["queue"]
+    subscription = subscription_of(name)
+    reports = api("GET", f"/queues/{REPORTS}", ignore="queue_not_found")
+    if not reports or subscription.get("reportQueueId") != reports["queueId"]:
+        sys.exit(f"{name} sends no reports to {REPORTS}. "
+                 "Add the endpoint again, which keeps its secret and events.")
+    queue = subscription["queue"]
     event_id = f"test-{uuid.uuid4()}"
     message_id = send(name, "test", event_id, "{}", key=event_id)
     if not message_id:
