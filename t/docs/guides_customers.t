@@ -168,6 +168,19 @@ is($listed =~ tr/\n//, 170, 'during an outage, each event is listed once, with t
 ok((wait_for { sender("resend acme $waiting") =~ /^$waiting waits for the endpoint.*refused/ }),
    'and a resend says what it waits for');
 
+my ($twice) = $shell->run(<<'END');
+QUEUES_PROJECT=acme/shop ENDPOINTS=run/twice.sqlite \
+    PYTHONPATH=src/clients/python:docs/guides/customers python3 -c '
+import reports, types
+reports.open_database().execute("INSERT INTO endpoints VALUES (?, ?, ?)", ["a", "initech", "q"])
+job = types.SimpleNamespace(attributes={"ezgh.report": "s"}, data=dict(
+    deliveryId="d", queue="q", messageId="m", attributes={}, at="", pausedBy="pauseOn"))
+reports.record(job)
+reports.record(job)'
+END
+
+is($twice->{out}, "initech is paused\n", 'a redelivered report notifies the customer once');
+
 kill TERM => $consumer;
 is(reap($consumer, 60), 0, 'the consumer stops') or diag slurp("$dir/reports.log");
 

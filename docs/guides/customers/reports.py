@@ -14,16 +14,18 @@ def record(job: Job) -> None:
         return  # not from nginx: a send cannot set this attribute
     report = job.data
     with contextlib.closing(open_database()) as database:
-        database.execute(  # a report can be received twice
+        database.execute("BEGIN")  # so that a failed notification is retried
+        inserted = database.execute(  # a report can be received twice
             "INSERT OR IGNORE INTO attempts VALUES (?, ?, ?, ?, ?, ?, ?)",
             [report["deliveryId"], report["queue"], report["messageId"],
              report["attributes"].get("eventId"), report["at"],
              report.get("status"), report.get("error", {}).get("message")])
-        if "pausedBy" in report:
+        if inserted.rowcount and "pausedBy" in report:
             for (name,) in database.execute(
                     "SELECT DISTINCT name FROM endpoints WHERE queue = ?",
                     [report["queue"]]):
                 print(name, "is paused", flush=True)  # notify the customer
+        database.commit()
 
 
 if __name__ == "__main__":
