@@ -168,6 +168,15 @@ is($listed =~ tr/\n//, 170, 'during an outage, each event is listed once, with t
 ok((wait_for { sender("resend acme $waiting") =~ /^$waiting waits for the endpoint.*refused/ }),
    'and a resend says what it waits for');
 
+# A queue cannot be deleted while it is another one's dead-letter queue.
+
+$client->post("$project/queues", {
+    name => 'other', redrivePolicy => { deadLetterQueueId => 'acme-dead', maxReceiveCount => 1 } });
+like(sender('remove acme'), qr/^failed: 409/, 'a removal fails halfway');
+is(sender('emit order.paid evt-6 6'), '', 'which fails no later event');
+$client->delete("$project/queues/other");
+is(sender('remove acme'), '', 'and it is repeated');
+
 my ($twice) = $shell->run(<<'END');
 QUEUES_PROJECT=acme/shop ENDPOINTS=run/twice.sqlite \
     PYTHONPATH=src/clients/python:docs/guides/customers python3 -c '

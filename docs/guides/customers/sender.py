@@ -139,6 +139,8 @@ def add(name: str, url: str, *types: str) -> None:
 
 
 def remove(name: str) -> None:
+    """Safe to repeat. Without a type, the endpoint gets no more events."""
+    database.execute("UPDATE endpoints SET type = NULL WHERE name = ?", [name])
     for queue in (name, f"{name}-dead"):
         api("DELETE", f"/queues/{queue}", ignore="queue_not_found")
     database.execute("DELETE FROM endpoints WHERE name = ?", [name])
