@@ -66,6 +66,19 @@ for my $text ('', "a\nb\n", "a\0b\n", "\xff\n") {
 }
 
 is(rows(qw/subscriptions get events/), $all, 'the errors changed nothing');
+
+sub warning_for {
+    my ($text) = @_;
+
+    spurt($file, $text);
+
+    return $cli->ok(@update, qw/--signature acme --signature-secret-file/, $file)->{err};
+}
+
+like(warning_for($_), qr/\A(?!.*hush).*warning: .*white space/s, 'a pasted space gets a warning')
+    for "hush \n", " hush", "hush\xc2\xa0\n";
+is(warning_for("\xef\xbb\xbfhush hush\r\n\r\n"), '', 'a file from Windows gets none');
+
 is(rows(@update, qw/--signature svix --attribute-header X-Id=id/),
    'Attribute header: X-Id=id; Signature: svix; Report queue: reports', 'an update replaces');
 

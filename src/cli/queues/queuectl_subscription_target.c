@@ -10,11 +10,13 @@
 #include "queuectl_subscriptions.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 
 static queuectl_exit_e queuectl_target_signature(queuectl_t *q,
     queuectl_buf_t *target);
+static void queuectl_target_warn_spaces(const char *flag, const char *secret);
 static queuectl_exit_e queuectl_target_headers(queuectl_t *q, const char *path,
     queuectl_buf_t *object);
 static int queuectl_target_header(queuectl_reader_t *reader,
@@ -155,8 +157,12 @@ queuectl_subscription_read_secret(queuectl_t *q, const char *flag,
 
     valid = queuectl_reader_next(&reader)
             && strlen(reader.line) == reader.len
-            && queuectl_buf_member_text(object, member, reader.line) != -1
-            && !queuectl_reader_next(&reader);
+            && queuectl_buf_member_text(object, member, reader.line) != -1;
+
+    if (valid) {
+        queuectl_target_warn_spaces(flag, reader.line);
+        valid = !queuectl_reader_next(&reader);
+    }
 
     rc = queuectl_reader_end(&reader, QUEUECTL_OK);
 
@@ -170,6 +176,26 @@ queuectl_subscription_read_secret(queuectl_t *q, const char *flag,
     }
 
     return rc;
+}
+
+
+/* A pasted space makes every signature wrong, and no response shows it. */
+
+static void
+queuectl_target_warn_spaces(const char *flag, const char *secret)
+{
+    char  *trimmed;
+
+    trimmed = queuectl_trimmed(secret);
+
+    if (strcmp(trimmed, secret) != 0) {
+        queuectl_error("warning: the secret in --%s begins or ends with white "
+                       "space, which is part of the key. If the endpoint's "
+                       "secret has none, remove it and set the signature "
+                       "again.", flag);
+    }
+
+    free(trimmed);
 }
 
 
