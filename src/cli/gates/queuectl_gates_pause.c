@@ -10,6 +10,9 @@
 #define QUEUECTL_DRAIN_POLL     200     /* ms */
 #define QUEUECTL_DRAIN_TIMEOUT  5       /* seconds per poll */
 
+/* ms beyond --wait, since an idle gate's counts are incomplete for 1.5 s */
+#define QUEUECTL_DRAIN_GRACE    2000
+
 
 typedef struct {
     queuectl_answer_t  gate;            /* the last successful response */
@@ -172,7 +175,8 @@ queuectl_pause_drain(queuectl_t *q, queuectl_pause_t *pause)
     }
 
     while (!queuectl_pause_is_drained(pause) && queuectl_pause_holds(pause)
-           && queuectl_monotonic_ms() < deadline
+           && queuectl_monotonic_ms()
+              < deadline + (running ? 0 : QUEUECTL_DRAIN_GRACE)
            && queuectl_sleep(QUEUECTL_DRAIN_POLL) == QUEUECTL_OK)
     {
         queuectl_http_free(&a);
