@@ -362,6 +362,7 @@ ngx_queues_exit_process(ngx_cycle_t *cycle)
 
     ngx_queues_files_exit();
     ngx_queues_store_unpack_exit();
+    ngx_queues_gates_withdraw(qmcf->gates);
     ngx_queues_redis_exit(cycle);
     ngx_queues_gates_exit(qmcf->gates);
     ngx_queues_push_exit(cycle);

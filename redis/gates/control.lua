@@ -2,10 +2,10 @@
 
 local Control = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Record = require('gates.record')
+local Interruptions, Record = require('gates.interruptions'), require('gates.record')
 local call = redis.call
 
-local LAST = '999'          -- the index of the last gate or worker that is read
+local LAST = '999'          -- the index of the last gate that is read
 
 
 -- paused_until is 0 unless the gate is paused.  During a hold, the counts may
@@ -19,7 +19,8 @@ local function append_gate(reply, gate)
                       gate.max_waiting,
                       gate.paused_until > Context.now() and gate.paused_until or 0,
                       gate.running, gate.waiting,
-                      gate.hold_until > Context.now() and 1 or 0)
+                      gate.hold_until > Context.now() and 1 or 0,
+                      Interruptions.unreachable_until(gate, Context.now()))
 end
 
 
@@ -53,8 +54,6 @@ function Control.gate_update(root, args)
         return {}
     end
 
-    local registrations = call('ZRANGE', gate.leases, '0', LAST)
-
     gate.max_concurrency = tonumber(args.max_concurrency) or gate.max_concurrency
     gate.group_limit = tonumber(args.group_limit) or gate.group_limit
     gate.max_waiting = tonumber(args.max_waiting) or gate.max_waiting
@@ -64,17 +63,15 @@ function Control.gate_update(root, args)
     end
 
     -- After an outage, a pause can arrive before the workers have reported the
-    -- requests that they started alone.  A drain must wait for those.
+    -- requests that they started alone.  A drain must wait for those.  An idle gate
+    -- looks the same.
     if pause and pause > 0 and now - gate.seen >= Record.HOLD then
         Record.hold(gate, now)
         call('HSET', gate.key, 'c', Record.counters(gate))
     end
 
     Record.change_settings(gate, now)
-
-    for _, registration in ipairs(registrations) do
-        Record.notify(gate, registration, 'changed')
-    end
+    Record.notify_all(gate)
 
     return append_gate({}, gate)
 end

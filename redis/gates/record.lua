@@ -6,6 +6,7 @@
 --         v         the format version
 --         s         the settings, in the order of SETTINGS
 --         c         the counters, in the order of COUNTERS
+--         i         optional: the times in INTERRUPTIONS
 --         w:WORKER  "registration number renewed grants": see gates/sync.lua
 --         g:GROUP   "running waiting served": see gates/tickets.lua
 --     G:leases    sorted set: registration → when it expires; 0 if replaced
@@ -31,10 +32,16 @@ Record.FOREVER = 999999999999999    -- paused_until without a duration
 local SETTINGS = { 'version', 'declared', 'max_concurrency', 'group_limit',
                    'max_waiting', 'paused_until' }
 
--- turn counts grants.  seen is the time of the last call, and extended that of
--- the last new deadline.  sweeping is 1 while expired tickets remain.
+-- turn counts grants.  seen is the time of the last call that was not idle, and
+-- extended that of the last new deadline.  sweeping is 1 while expired tickets
+-- remain.
 local COUNTERS = { 'running', 'waiting', 'turn', 'seen', 'hold_until',
                    'extended', 'sweeping' }
+
+-- The last interruption, or 0 once its backlog is gone; and the first and last
+-- of the latest series of failed connects.  0.5.0 accepts no further counters.
+local INTERRUPTIONS = { 'interrupted_at', 'failing_since', 'failed_at' }
+local NO_INTERRUPTIONS = '0 0 0'
 
 local SETTINGS_PATTERN = '^' .. string.rep('(%d+) ', #SETTINGS - 1) .. '(%d+)$'
 local COUNTERS_PATTERN = '^' .. string.rep('(%d+) ', #COUNTERS - 1) .. '(%d+)$'
@@ -67,16 +74,25 @@ end
 -- gate has no settings, and gate.running if it has no counters.
 function Record.open(root, name, worker)
     local key = root .. ':gate:' .. name
-    local fields = try('HMGET', key, 'v', 's', 'c', 'w:' .. (worker or ''))
+    local fields = try('HMGET', key, 'v', 's', 'c', 'w:' .. (worker or ''), 'i')
     local gate = { root = root, name = name, key = key, groups = {},
                    leases = key .. ':leases', tickets = key .. ':tickets',
-                   queue = key .. ':waiting', turns = key .. ':turns' }
+                   queue = key .. ':waiting', turns = key .. ':turns',
+                   interrupted_at = 0, failing_since = 0, failed_at = 0 }
 
     Report.check_version(fields[1], 'gate', name)
 
     if unpack_into(gate, SETTINGS, { match(fields[2] or '', SETTINGS_PATTERN) })
     then
         unpack_into(gate, COUNTERS, { match(fields[3] or '', COUNTERS_PATTERN) })
+    end
+
+    if fields[5] ~= NO_INTERRUPTIONS then
+        local times = { match(fields[5] or '', '^(%d+) (%d+) (%d+)$') }
+
+        if times[1] then
+            unpack_into(gate, INTERRUPTIONS, times)
+        end
     end
 
     return gate, fields[4]
@@ -103,6 +119,11 @@ end
 
 function Record.counters(gate)
     return pack(gate, COUNTERS)
+end
+
+
+function Record.interruptions(gate)
+    return gate.interrupted_at > 0 and pack(gate, INTERRUPTIONS) or NO_INTERRUPTIONS
 end
 
 
@@ -160,4 +181,10 @@ function Record.notify(gate, registration, message)
     local worker = string.sub(registration, 1, Record.WORKER_LENGTH)
 
     try('SPUBLISH', Project.worker_channel(gate.root, worker), 'gate ' .. message)
+end
+
+
+-- Makes all workers call, including idle ones whose registration is lost.
+function Record.notify_all(gate)
+    try('SPUBLISH', Project.channel(gate.root), 'gate changed')
 end

@@ -3,23 +3,27 @@
 -- A registration is the worker's name and the number of the call that began it.
 -- The worker's field in the gate's hash has its registration, the number of its
 -- last call, when it renewed its lease, and the ids that other workers' calls
--- have granted to it since.
+-- have granted to it since.  An idle worker's renewal time is 0, so that its next
+-- call shortens the lease again.
 
 local Sync = ...
 local Clock, Context = require('lib.clock'), require('lib.context')
+local Interruptions = require('gates.interruptions')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Record, Tickets = require('gates.record'), require('gates.tickets')
 local call, try, text = redis.call, redis.pcall, Lib.text
 local find, match, sub = string.find, string.match, string.sub
 
--- In ms.  Workers call at least once a second.
+-- In ms.  Workers call at least once a second, unless the gate is idle.
 local LEASE = 6000
 local RENEW_INTERVAL = 500
 local SILENCE = 3000
+local IDLE_LEASE = 90000
+local IDLE_INTERVAL = 30000
 
 -- The positions of the arguments.
 local NAME, WORKER, NUMBER, CONFIRMED, REPLACES, IS_PARTIAL = 1, 2, 3, 4, 5, 6
-local DIRECTIVE, SETTINGS, FINISHED = 7, 8, 14
+local CONNECT_FAILED, DIRECTIVE, SETTINGS, FINISHED = 7, 8, 9, 15
 
 
 local function is_valid(args)
@@ -69,7 +73,7 @@ end
 
 
 local function apply_settings(gate, args, now)
-    local directive = tonumber(args[DIRECTIVE])
+    local directive, version = tonumber(args[DIRECTIVE]), gate.version
 
     if tonumber(args[SETTINGS]) > gate.version then
         Record.restore(gate, args, SETTINGS)
@@ -83,13 +87,37 @@ local function apply_settings(gate, args, now)
         gate.max_waiting = directive % 1e5
         Record.change_settings(gate, now)
     end
+
+    -- During a hold, nodes with different directives would keep waking each other.
+    if gate.version ~= version and gate.hold_until <= now then
+        Record.notify_all(gate)
+    end
+end
+
+
+-- Whether requests may be running that Redis does not know.
+local function may_lack_tickets(gate, worker, args, now)
+    local confirmed = tonumber(args[CONFIRMED])
+    local returns = confirmed > 0 and args[REPLACES] == '1'
+
+    -- After an outage, workers replace their registrations.  Idle ones do not.
+    if now - gate.seen >= SILENCE and (gate.running > 0 or returns) then
+        return true
+    end
+
+    if worker then
+        return worker.number < confirmed
+    end
+
+    -- Its lease has ended.  Running tickets come first.
+    return returns and sub(args[FINISHED + 1] or '', 1, 1) == 'r'
 end
 
 
 -- Returns the gate, the worker if it is registered, and whether its lease is due.
 local function open(root, args, now)
     local gate, field = Record.open(root, args[NAME], args[WORKER])
-    local worker, confirmed = parse_worker(field), tonumber(args[CONFIRMED])
+    local worker = parse_worker(field)
     local renews = not worker or args[REPLACES] == '1'
                    or math.abs(now - worker.renewed) >= RENEW_INTERVAL
 
@@ -105,20 +133,19 @@ local function open(root, args, now)
 
         Record.reset(gate)
         Record.hold(gate, now)
+        Record.notify_all(gate)
 
         return gate, nil, true
     end
 
     if Clock.is_ahead(gate.seen, now) then
         Clock.lower_scores(gate.leases, now + LEASE, now + LEASE)
+        gate.seen = now
     end
 
     gate.hold_until = math.min(gate.hold_until, now + Record.HOLD)
 
-    -- In an outage, nodes also start requests that Redis does not know.
-    if (worker and worker.number or 0) < confirmed
-        or now - gate.seen >= SILENCE and (gate.running > 0 or confirmed > 0)
-    then
+    if may_lack_tickets(gate, worker, args, now) then
         Record.hold(gate, now)
     end
 
@@ -134,6 +161,16 @@ local function register(gate, args, previous)
 
     return { grants = '',
              registration = args[WORKER] .. string.format('%014.0f', args[NUMBER]) }
+end
+
+
+local function renew(gate, worker, args, now)
+    gate.is_idle = #args == FINISHED and gate.running + gate.waiting == 0
+                   and gate.hold_until <= now
+    worker.renewed = gate.is_idle and 0 or now
+
+    call('ZADD', gate.leases, text(now + (gate.is_idle and IDLE_LEASE or LEASE)),
+         worker.registration)
 end
 
 
@@ -197,11 +234,16 @@ end
 
 
 -- The ms until a call could grant more although no ticket changes, or -1.
+-- Only an idle gate's value exceeds LEASE.
 local function next_call(gate, now)
     local opens = math.max(gate.hold_until, gate.paused_until)
 
     if gate.sweeping == 1 or gate.has_more then
         return 0
+    end
+
+    if gate.is_idle then
+        return IDLE_INTERVAL
     end
 
     return gate.waiting > 0 and opens > now and math.min(opens - now, LEASE) or -1
@@ -210,7 +252,8 @@ end
 
 local function reply(gate, now, is_accepted, is_extended)
     return { is_accepted and 1 or 0, now, next_call(gate, now),
-             gate.hold_until > now and 1 or 0, is_extended and 1 or 0,
+             gate.hold_until > now and gate.hold_until or 0, gate.interrupted_at,
+             Interruptions.unreachable_until(gate, now), is_extended and 1 or 0,
              gate.version, gate.declared, gate.max_concurrency, gate.group_limit,
              gate.max_waiting, gate.paused_until }
 end
@@ -221,11 +264,13 @@ end
 -- number counts the worker's calls, and confirmed is the last one accepted.
 -- replaces begins a new registration; is_partial means that running tickets are
 -- still unreported: its own, or after an outage those of other workers.
+-- connect_failed means that a request has had to reconnect since the last call.
 -- directive is 0, or the values of queues_gate as three groups of five
 -- digits.  The settings are the newest that the worker knows.  An added
 -- ticket follows its kind: see Tickets.add().
 -- If the call is not accepted, the worker must replace its registration.
--- extended asks the worker to schedule maintenance.
+-- extended asks the worker to schedule maintenance.  The reply's hold_until,
+-- interrupted_at and unreachable_until are 0 if they do not apply.
 -- Cost: O(1000 * log tickets).
 function Sync.gate_sync(root, args)
     if not is_valid(args) then
@@ -237,13 +282,14 @@ function Sync.gate_sync(root, args)
     local is_extended = renews and Record.extend(gate, now)
     local last = worker and worker.number
 
-    gate.seen, gate.grants = now, {}
+    gate.grants = {}
     apply_settings(gate, args, now)
 
     if args[REPLACES] == '1' and number > (last or 0) then
         worker = register(gate, args, worker)
 
     elseif number - 1 ~= last then
+        gate.seen = now
         Tickets.save(gate, {})
 
         return Lib.append(reply(gate, now, false, is_extended), 0)
@@ -254,8 +300,19 @@ function Sync.gate_sync(root, args)
     end
 
     if renews then
-        worker.renewed = now
-        call('ZADD', gate.leases, text(now + LEASE), worker.registration)
+        renew(gate, worker, args, now)
+    end
+
+    -- An idle worker may have missed an outage, so it does not end a silence.
+    if not gate.is_idle then
+        gate.seen = now
+    end
+
+    local changes = { 'w:' .. args[WORKER], worker.registration .. ' '
+                      .. args[NUMBER] .. ' ' .. text(worker.renewed) .. ' ' }
+
+    if Interruptions.update(gate, now, args[CONNECT_FAILED] == '1') then
+        Lib.append_pair(changes, 'i', Record.interruptions(gate))
     end
 
     if renews or gate.sweeping == 1 then
@@ -266,8 +323,6 @@ function Sync.gate_sync(root, args)
     gate.is_open = gate.sweeping == 0 and gate.hold_until <= now
                    and gate.paused_until <= now
 
-    local changes = { 'w:' .. args[WORKER], worker.registration .. ' '
-                      .. args[NUMBER] .. ' ' .. text(worker.renewed) .. ' ' }
     local rejected = apply_tickets(gate, args, worker.registration)
     local granted = deliver(gate, worker, changes)
     local result = reply(gate, now, true, is_extended)

@@ -42,6 +42,10 @@ like($site->api(POST => '/pause', { durationSeconds => 600 })->{json}{pausedUnti
 
 my $paused = $site->api(POST => '/pause')->{json};
 
+# A pause of an idle gate begins a hold.
+
+delete $paused->{counts}{incomplete};
+$site->await_open;
 $_ = $_->{code} for @{ $paused->{problems} };
 is_deeply($paused, { %app, maxConcurrency => 10_000, state => 'paused', problems => ['paused'] },
           'a second pause replaces it');

@@ -60,7 +60,6 @@ sub survives {
 
     subtest 'a cut-off node misses a new pause' => sub {
         $redis->network->isolate($site->node(1));
-        wait_for { $site->offline_workers(1) == 2 };
         $site->api(POST => '/pause');
 
         my @pending = map { $site->start("/node$_", node => $_) } 0, 1;

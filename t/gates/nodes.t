@@ -83,6 +83,19 @@ subtest 'a node dies' => sub {
     $site->await_open;
 };
 
+subtest 'a node that is terminated withdraws its waiters' => sub {
+    my @lost = $site->start('/running', node => 1);
+    my $request = $app->take;
+
+    push @lost, map { $site->start('/lost', node => 1) } 1 .. 4;
+    $site->await_counts(1, 4);
+    $site->node(1)->terminate;
+    $site->await_counts(1, 0, 'only its slot is left to the lease');
+    $site->node(1)->start;
+    $site->redis->client->call('DEL', $NgxQueues::Gates::KEY);     # ends that lease
+    $site->await_open;
+};
+
 subtest 'a stopped worker ignores the grant whose lease has expired' => sub {
     my @pending = $site->start('/first');
     my $request = $app->take;

@@ -42,7 +42,7 @@ sub waiters {
 }
 
 sub hold_until { return (split ' ', $redis->command('HGET', $KEY, 'c'))[4] }
-sub await_offline { return wait_for { $site->offline_workers(0) + $site->offline_workers(1) == 4 } }
+sub await_offline { return map { $site->await_offline($_, '/short') } 0, 1 }
 
 # Fills both slots, and adds a waiter on each node.
 
@@ -79,6 +79,7 @@ subtest "tickets use Redis's clock" => sub {
     $redis->clock->set(-2 * 86_400);
     $site->await_counts(2, 2, 'it can go back');
     $redis->clock->set(86_400);
+    $site->wake_workers;
     $site->await_open;
 
     # The keys expire if maintenance notices the jump before a worker does.

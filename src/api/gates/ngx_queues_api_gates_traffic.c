@@ -1,5 +1,5 @@
 
-/* Counts the requests that leave a gate, for its problems. */
+/* Reports the requests that leave a gate, in the log and in its problems. */
 
 #include "ngx_queues_api_gates.h"
 #include "../../stat/ngx_queues_stat_traffic.h"
@@ -8,9 +8,12 @@
 /* ms without a response, after which a client that leaves has given up */
 #define NGX_QUEUES_GATE_PATIENCE  2000
 
+/* ms for a call, from which Redis is a likely cause of rejections */
+#define NGX_QUEUES_GATE_SLOW      100
 
-const char *
-ngx_queues_gate_rejection(ngx_queues_gate_t *gate,
+
+static const char *
+ngx_queues_gate_rejection(ngx_queues_gate_request_t *gated,
     ngx_queues_gate_outcome_e outcome)
 {
     return outcome == NGX_QUEUES_GATE_FULL
@@ -19,9 +22,36 @@ ngx_queues_gate_rejection(ngx_queues_gate_t *gate,
            ? "Redis is unavailable"
            : outcome == NGX_QUEUES_GATE_ABANDONED
            ? "the client left before a slot was free"
-           : ngx_queues_gate_is_paused(gate)
+           : (ngx_msec_int_t) (gated->deadline - ngx_current_msec) > 0
+           ? "no slot was free within \"busy_timeout=\""
+           : ngx_queues_gate_is_paused(gated->ticket.gate)
            ? "the gate was still paused after \"timeout=\""
            : "no slot was free within \"timeout=\"";
+}
+
+
+void
+ngx_queues_gate_log_rejection(ngx_queues_gate_request_t *gated,
+    ngx_queues_gate_outcome_e outcome)
+{
+    ngx_log_t *log = gated->request->connection->log;
+    ngx_queues_gate_t *gate = gated->ticket.gate;
+    const char *reason = ngx_queues_gate_rejection(gated, outcome);
+
+    if (gate->latency < NGX_QUEUES_GATE_SLOW || gate->offline
+        || ngx_queues_gate_is_paused(gate))
+    {
+        ngx_log_error(NGX_LOG_WARN, log, 0,
+                      "gate \"%V\" rejected the request: %s", &gate->path,
+                      reason);
+        return;
+    }
+
+    ngx_log_error(NGX_LOG_WARN, log, 0,
+                  "gate \"%V\" rejected the request: %s, and the last call to "
+                  "Redis took %M ms; check Redis and its network, because a "
+                  "slot stays unused that long after each request",
+                  &gate->path, reason, gate->latency);
 }
 
 
@@ -74,8 +104,7 @@ ngx_queues_gate_count_traffic(ngx_queues_gate_request_t *gated)
         ngx_queues_gate_count(gated, NGX_QUEUES_TRAFFIC_GATE,
                 gated->lacks_resources
                 ? "the nginx worker was short of connections or open files"
-                : ngx_queues_gate_rejection(gated->ticket.gate, gated->outcome),
-                0);
+                : ngx_queues_gate_rejection(gated, gated->outcome), 0);
         return;
     }
 

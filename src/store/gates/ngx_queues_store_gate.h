@@ -19,6 +19,9 @@
 #define NGX_QUEUES_GATE_TICKET_LEN  44
 #define NGX_QUEUES_GATE_PER_CALL    250
 
+/* ms until Redis counts as unreachable */
+#define NGX_QUEUES_GATE_SILENCE     1000
+
 
 typedef enum {
     NGX_QUEUES_GATE_PASSED = 0,
@@ -44,6 +47,7 @@ typedef struct {
     ngx_queues_gate_settings_t    settings;
     int64_t                       redis_ms;     /* its clock; 0: unknown */
     ngx_msec_t                    redis_seen;   /* when it showed that */
+    int64_t                       unreachable_until;    /* the application */
 } ngx_queues_gate_known_t;
 
 
@@ -63,6 +67,7 @@ typedef struct {
     uint64_t                      directive;    /* of the loaded generation */
     ngx_uint_t                    loaded;
     ngx_uint_t                    declared;     /* Redis has its directive */
+    int64_t                       outage_hold;  /* the hold_until after one */
 
     ngx_atomic_t                  outcomes[NGX_QUEUES_GATE_NOUTCOMES];
     ngx_queues_stat_histogram_t   waits;
@@ -114,6 +119,10 @@ struct ngx_queues_gate_s {
     ngx_msec_t                    called_at;
     ngx_msec_t                    confirmed_at;
     const char                   *failure;      /* why the last call failed */
+    ngx_msec_t                    latency;      /* of the last reply */
+    ngx_msec_t                    local_until;  /* while it is recovering */
+    ngx_msec_t                    reported_at;  /* the last failed connect */
+    int64_t                       interrupted_at;   /* on Redis's clock, or 0 */
 
     ngx_event_t                   sync;
     ngx_event_t                   silence;
@@ -126,6 +135,8 @@ struct ngx_queues_gate_s {
     unsigned                      offline:1;
     unsigned                      needs_hold:1; /* after this outage */
     unsigned                      holding:1;    /* the call asks for it */
+    unsigned                      recovering:1; /* in the hold after it */
+    unsigned                      connect_failed:1;     /* not yet reported */
 };
 
 
@@ -144,6 +155,7 @@ typedef struct {
     ngx_queues_ticket_state_e     state;
     ngx_queues_gate_outcome_e     outcome;
     ngx_msec_t                    since;
+    ngx_msec_t                    stalled;      /* until an outage was known */
     ngx_event_t                   event;
 
     ngx_queue_t                   queue;
@@ -190,15 +202,30 @@ void ngx_queues_ticket_decide(ngx_queues_ticket_t *ticket,
 void ngx_queues_gate_decide(ngx_queues_gate_t *gate, uint64_t id,
     ngx_queues_gate_outcome_e outcome);
 
+/* A request with a slot could not connect to the application. */
+void ngx_queues_gate_connect_failed(ngx_queues_gate_t *gate);
+
 /* Fills the tickets of the next call; they are valid until one changes. */
 void ngx_queues_gate_collect(ngx_queues_gate_t *gate,
     ngx_queues_store_gate_sync_t *call);
+
+
+/*
+ * _timeouts.c: the ms until a waiting ticket must be rejected.  The result can
+ * change, so ask again at each of its events.  busy_timeout can be 0.
+ */
+
+ngx_msec_int_t ngx_queues_ticket_time_left(ngx_queues_ticket_t *ticket,
+    ngx_msec_t deadline, ngx_msec_t busy_timeout);
 
 
 /* _sync.c: these take the first of a list of gates */
 
 void ngx_queues_gates_start(ngx_queues_gate_t *gates);
 void ngx_queues_gates_exit(ngx_queues_gate_t *gates);
+
+/* Withdraws the waiters, in calls that ngx_queues_redis_exit() then writes. */
+void ngx_queues_gates_withdraw(ngx_queues_gate_t *gates);
 
 /* Takes a wake-up notification.  NGX_OK if it was only for gates. */
 ngx_int_t ngx_queues_gates_wake(ngx_str_t *root, ngx_str_t *message);
@@ -207,6 +234,10 @@ ngx_int_t ngx_queues_gates_wake(ngx_str_t *root, ngx_str_t *message);
 /* _local.c: the handler of gate->local, which decides while Redis cannot */
 
 void ngx_queues_gate_local_handler(ngx_event_t *ev);
+
+/* Takes an accepted reply.  The local limit lasts through an outage's hold. */
+void ngx_queues_gate_recover(ngx_queues_gate_t *gate,
+    ngx_queues_store_gate_synced_t *reply);
 
 
 /* _zone.c */

@@ -23,7 +23,9 @@ static const ngx_queues_column_t  ngx_queues_store_gates_columns[] = {
             ngx_queues_column(ngx_queues_store_gate_t, paused_until, INT),
             ngx_queues_column(ngx_queues_store_gate_t, running, UINT),
             ngx_queues_column(ngx_queues_store_gate_t, waiting, UINT),
-            ngx_queues_column(ngx_queues_store_gate_t, is_holding, FLAG))),
+            ngx_queues_column(ngx_queues_store_gate_t, is_holding, FLAG),
+            ngx_queues_column(ngx_queues_store_gate_t, unreachable_until,
+                              INT))),
     ngx_queues_null_column
 };
 
@@ -38,6 +40,7 @@ const ngx_queues_function_t  ngx_queues_store_gate_sync_function = {
         ngx_queues_column(ngx_queues_store_gate_sync_t, confirmed, UINT),
         ngx_queues_column(ngx_queues_store_gate_sync_t, replaces, FLAG),
         ngx_queues_column(ngx_queues_store_gate_sync_t, is_partial, FLAG),
+        ngx_queues_column(ngx_queues_store_gate_sync_t, connect_failed, FLAG),
         ngx_queues_column(ngx_queues_store_gate_sync_t, directive, UINT),
         ngx_queues_column_struct(ngx_queues_store_gate_sync_t, settings,
                                  ngx_queues_store_gate_settings_columns),
@@ -49,7 +52,10 @@ const ngx_queues_function_t  ngx_queues_store_gate_sync_function = {
         ngx_queues_column(ngx_queues_store_gate_synced_t, accepted, FLAG),
         ngx_queues_column(ngx_queues_store_gate_synced_t, now_ms, INT),
         ngx_queues_column(ngx_queues_store_gate_synced_t, next, INT),
-        ngx_queues_column(ngx_queues_store_gate_synced_t, is_holding, FLAG),
+        ngx_queues_column(ngx_queues_store_gate_synced_t, hold_until, INT),
+        ngx_queues_column(ngx_queues_store_gate_synced_t, interrupted_at, INT),
+        ngx_queues_column(ngx_queues_store_gate_synced_t, unreachable_until,
+                          INT),
         ngx_queues_column(ngx_queues_store_gate_synced_t, extended, FLAG),
         ngx_queues_column_struct(ngx_queues_store_gate_synced_t, settings,
                                  ngx_queues_store_gate_settings_columns),

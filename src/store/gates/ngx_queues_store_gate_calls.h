@@ -29,6 +29,7 @@ typedef struct {
     uint64_t                    confirmed;
     ngx_uint_t                  replaces;
     ngx_uint_t                  is_partial;
+    ngx_uint_t                  connect_failed;
     uint64_t                    directive;
     ngx_queues_gate_settings_t  settings;
     ngx_queues_list_t           finished;       /* ngx_str_t */
@@ -40,7 +41,9 @@ typedef struct {
     ngx_uint_t                  accepted;
     int64_t                     now_ms;
     int64_t                     next;
-    ngx_uint_t                  is_holding;
+    int64_t                     hold_until;
+    int64_t                     interrupted_at;
+    int64_t                     unreachable_until;
     ngx_uint_t                  extended;
     ngx_queues_gate_settings_t  settings;
     ngx_queues_list_t           granted;        /* uint64_t */
@@ -67,6 +70,7 @@ typedef struct {
     uint64_t                    running;
     uint64_t                    waiting;
     ngx_uint_t                  is_holding;
+    int64_t                     unreachable_until;
 } ngx_queues_store_gate_t;
 
 

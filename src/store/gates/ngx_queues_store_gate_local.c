@@ -10,6 +10,9 @@
 /* ms; a worker is not notified when another one frees a slot */
 #define NGX_QUEUES_GATE_LOCAL_POLL  5
 
+/* ms before a hold ends, in which Redis learns of the last local starts */
+#define NGX_QUEUES_GATE_HANDOVER    200
+
 
 /* Gives the ticket a slot, unless older waiters need all that are free. */
 
@@ -65,6 +68,7 @@ ngx_queues_gate_local_admit(ngx_queues_gate_t *gate)
             break;
         }
 
+        ticket->stalled = ngx_current_msec - ticket->since;
         ngx_queues_ticket_place(ticket);
 
         if (waiting > gate->known.settings.max_waiting) {
@@ -82,7 +86,13 @@ ngx_queues_gate_local_handler(ngx_event_t *ev)
 
     ngx_queues_ticket_t  *ticket;
 
-    while (gate->offline && !ngx_queue_empty(&gate->waiting)) {
+    if ((ngx_msec_int_t) (gate->local_until - ngx_current_msec) <= 0) {
+        gate->recovering = 0;
+    }
+
+    while ((gate->offline || gate->recovering)
+           && !ngx_queue_empty(&gate->waiting))
+    {
         ticket = ngx_queue_data(ngx_queue_head(&gate->waiting),
                                 ngx_queues_ticket_t, queue);
 
@@ -97,8 +107,44 @@ ngx_queues_gate_local_handler(ngx_event_t *ev)
             }
 
             return;
+
+        } else if (!gate->offline && gate->failure == NULL) {
+            ngx_post_event(&gate->sync, &ngx_posted_events);
         }
     }
 
     gate->row->competes = 0;
+}
+
+
+void
+ngx_queues_gate_recover(ngx_queues_gate_t *gate,
+    ngx_queues_store_gate_synced_t *reply)
+{
+    if (gate->offline) {
+        gate->offline = 0;
+        gate->needs_hold = 0;
+
+        /* also for the node's idle workers, which have noticed no outage */
+
+        if (reply->hold_until) {
+            gate->shared->outage_hold = reply->hold_until;
+        }
+
+        ngx_log_error(NGX_LOG_NOTICE, ngx_cycle->log, 0,
+                      "gate \"%V\" uses Redis again", &gate->path);
+    }
+
+    gate->recovering = reply->hold_until && !gate->rejects
+                       && reply->hold_until == gate->shared->outage_hold;
+
+    if (gate->recovering) {
+        gate->local_until = gate->called_at - NGX_QUEUES_GATE_HANDOVER
+                            + (ngx_msec_t) (reply->hold_until - reply->now_ms);
+
+        ngx_post_event(&gate->local, &ngx_posted_events);
+
+    } else {
+        gate->row->competes = 0;
+    }
 }

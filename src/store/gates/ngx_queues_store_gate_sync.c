@@ -13,7 +13,7 @@
 #define NGX_QUEUES_GATE_RENEW    1000
 #define NGX_QUEUES_GATE_RETRY    200    /* after a failed call */
 #define NGX_QUEUES_GATE_POLL     50     /* while grants have no channel */
-#define NGX_QUEUES_GATE_SILENCE  1000   /* until Redis counts as unreachable */
+#define NGX_QUEUES_GATE_LEASE    6000   /* as in redis/gates/sync.lua */
 #define NGX_QUEUES_GATE_TRUST    3000   /* in a grant: half the lease */
 
 
@@ -97,25 +97,10 @@ ngx_queues_gate_sync_failed(ngx_queues_gate_t *gate, const char *reason)
 }
 
 
-static void
-ngx_queues_gate_sync_handler(ngx_event_t *ev)
+static ngx_int_t
+ngx_queues_gate_call(ngx_queues_gate_t *gate)
 {
-    ngx_queues_gate_t *gate = ev->data;
-
     ngx_queues_store_gate_sync_t  call;
-
-    if (gate->calling) {
-        gate->call_again = 1;
-        return;
-    }
-
-    if (gate->offline) {
-        ngx_queues_gate_prune(gate);
-        ngx_queues_gate_recall(gate);
-
-    } else if (!gate->silence.timer_set) {
-        ngx_add_timer(&gate->silence, NGX_QUEUES_GATE_SILENCE);
-    }
 
     gate->declaring = gate->shared->loaded == gate->generation
                       && gate->shared->declared < gate->generation;
@@ -126,11 +111,13 @@ ngx_queues_gate_sync_handler(ngx_event_t *ev)
         .number = ++gate->number,
         .confirmed = gate->confirmed,
         .replaces = gate->must_replace,
+        .connect_failed = gate->connect_failed,
         .directive = gate->declaring ? gate->directive.declared : 0,
         .settings = gate->known.settings
     };
 
     gate->must_replace = 0;
+    gate->connect_failed = 0;
     gate->call_again = 0;
     gate->called_at = ngx_current_msec;
 
@@ -138,13 +125,62 @@ ngx_queues_gate_sync_handler(ngx_event_t *ev)
 
     /* Other workers have started requests too, and must report them first. */
 
-    gate->holding = gate->needs_hold;
+    gate->holding = gate->needs_hold && ngx_queues_gate_totals(gate).running;
     call.is_partial |= gate->holding;
 
-    if (ngx_queues_store_gate_sync(&gate->root, &call,
-                                   ngx_queues_gate_sync_done, gate)
-        != NGX_OK)
+    return ngx_queues_store_gate_sync(&gate->root, &call,
+                                      ngx_queues_gate_sync_done, gate);
+}
+
+
+/* Running tickets keep their lease, since the application may still work. */
+
+void
+ngx_queues_gates_withdraw(ngx_queues_gate_t *gates)
+{
+    ngx_queues_gate_t  *gate;
+
+    for (gate = gates; gate && gate->row; gate = gate->next) {
+
+        while (!ngx_queue_empty(&gate->waiting)) {
+            ngx_queues_ticket_leave(ngx_queue_data(
+                   ngx_queue_head(&gate->waiting), ngx_queues_ticket_t, queue));
+        }
+
+        if (gate->nfinished) {
+            gate->must_replace = 1;
+            (void) ngx_queues_gate_call(gate);
+        }
+    }
+}
+
+
+static void
+ngx_queues_gate_sync_handler(ngx_event_t *ev)
+{
+    ngx_queues_gate_t *gate = ev->data;
+
+    if (gate->calling) {
+        gate->call_again = 1;
+        return;
+    }
+
+    /* another worker may have learned newer settings, or Redis's clock */
+
+    if (gate->offline
+        || ngx_current_msec - gate->called_at > NGX_QUEUES_GATE_RENEW)
     {
+        ngx_queues_gate_recall(gate);
+    }
+
+    if (gate->offline) {
+        ngx_queues_gate_prune(gate);
+
+    } else if (!gate->silence.timer_set) {
+        ngx_add_timer(&gate->silence, NGX_QUEUES_GATE_SILENCE);
+    }
+
+    if (ngx_queues_gate_call(gate) != NGX_OK) {
         ngx_queues_gate_sync_failed(gate, "out of memory");
         return;
     }
@@ -172,32 +208,34 @@ ngx_queues_gate_sync_accepted(ngx_queues_gate_t *gate,
     ngx_queues_store_gate_synced_t *reply)
 {
     ngx_msec_t  delay;
+    ngx_uint_t  is_subscribed;
 
     gate->confirmed = gate->number;
     gate->confirmed_at = gate->called_at;
+    gate->interrupted_at = reply->interrupted_at;
 
     ngx_queues_net_event_cancel(&gate->silence);
-
-    if (gate->offline) {
-        gate->offline = 0;
-        gate->row->competes = 0;
-
-        ngx_log_error(NGX_LOG_NOTICE, ngx_cycle->log, 0,
-                      "gate \"%V\" uses Redis again", &gate->path);
-    }
+    ngx_queues_gate_recover(gate, reply);
 
     ngx_queues_gate_decide_all(gate, &reply->granted, NGX_QUEUES_GATE_PASSED);
     ngx_queues_gate_decide_all(gate, &reply->rejected, NGX_QUEUES_GATE_FULL);
     ngx_queues_gate_place_sent(gate);
 
-    delay = (ngx_queues_store_watch(&gate->root) != NGX_OK
-             && gate->row->waiting)
-            ? NGX_QUEUES_GATE_POLL : NGX_QUEUES_GATE_RENEW;
+    is_subscribed = (ngx_queues_store_watch(&gate->root) == NGX_OK);
+
+    delay = (!is_subscribed && gate->row->waiting) ? NGX_QUEUES_GATE_POLL
+                                                   : NGX_QUEUES_GATE_RENEW;
 
     if (gate->call_again || gate->nfinished
         || !ngx_queue_empty(&gate->unsent))
     {
         delay = 0;
+
+    } else if (reply->next > NGX_QUEUES_GATE_LEASE && is_subscribed) {
+
+        /* the gate is idle, and a notification announces any change */
+
+        delay = (ngx_msec_t) reply->next;
 
     } else if (reply->next >= 0) {
         delay = ngx_min(delay, (ngx_msec_t) reply->next);
@@ -223,6 +261,7 @@ ngx_queues_gate_sync_done(void *data, ngx_queues_store_result_t *result)
     }
 
     gate->failure = NULL;
+    gate->latency = ngx_current_msec - gate->called_at;
 
     /* only once, or a node with a slow connection would stop all others */
 
@@ -238,7 +277,7 @@ ngx_queues_gate_sync_done(void *data, ngx_queues_store_result_t *result)
 
     limit = gate->offline ? NGX_QUEUES_GATE_SILENCE : NGX_QUEUES_GATE_TRUST;
 
-    if (ngx_current_msec - gate->called_at > limit) {
+    if (gate->latency > limit) {
         gate->must_replace = 1;
 
     } else {
@@ -305,7 +344,9 @@ ngx_queues_gates_wake(ngx_str_t *root, ngx_str_t *message)
 
     for (gate = ngx_queues_gates; gate; gate = gate->next) {
 
-        if (!ngx_queues_same_name(&gate->root, root)) {
+        if (!ngx_queues_same_name(&gate->root, root)
+            || (id != NGX_ERROR && gate->row->waiting == 0))
+        {
             continue;
         }
 

@@ -14,6 +14,9 @@
 /* a group that floods a gate is among this many of its newest waiters */
 #define NGX_QUEUES_GATE_RECENT  256
 
+/* ms between the calls that failed connects cause */
+#define NGX_QUEUES_GATE_REPORT  200
+
 
 /* unique across gates, because a grant's message names no gate */
 static ngx_rbtree_key_t  ngx_queues_ticket_last_id;
@@ -22,11 +25,24 @@ static ngx_rbtree_key_t  ngx_queues_ticket_last_id;
 static void
 ngx_queues_gate_changed(ngx_queues_gate_t *gate)
 {
-    if (gate->offline) {
+    if (gate->offline || gate->recovering) {
         ngx_post_event(&gate->local, &ngx_posted_events);
+    }
 
-    } else if (gate->failure == NULL) {
+    if (!gate->offline && gate->failure == NULL) {
         ngx_post_event(&gate->sync, &ngx_posted_events);
+    }
+}
+
+
+void
+ngx_queues_gate_connect_failed(ngx_queues_gate_t *gate)
+{
+    gate->connect_failed = 1;
+
+    if (ngx_current_msec - gate->reported_at >= NGX_QUEUES_GATE_REPORT) {
+        gate->reported_at = ngx_current_msec;
+        ngx_queues_gate_changed(gate);
     }
 }
 
@@ -153,6 +169,7 @@ ngx_queues_ticket_enter(ngx_queues_ticket_t *ticket, ngx_queues_gate_t *gate,
 
     ticket->gate = gate;
     ticket->since = ngx_current_msec;
+    ticket->stalled = 0;
     ticket->has_place = 0;
 
     ngx_queues_ticket_set_state(ticket, NGX_QUEUES_TICKET_WAITING);

@@ -187,9 +187,11 @@ ngx_queues_gate_learn(ngx_queues_gate_t *gate,
         known->settings = reply->settings;
     }
 
+    known->unreachable_until = reply->unreachable_until;
+
     /* during a hold, another node can still restore older values */
 
-    if (gate->declaring && !reply->is_holding) {
+    if (gate->declaring && reply->hold_until == 0) {
         gate->shared->declared = ngx_max(gate->shared->declared,
                                          gate->generation);
     }

@@ -1,7 +1,8 @@
 #!/usr/bin/perl
 
 # Random histories of gate_sync against a model that keeps plain lists: new and
-# finished requests, changed limits, pauses, lost calls and workers that die.
+# finished requests, changed limits, pauses, failed connects, idle times, lost
+# calls and workers that die.
 # MODEL_HISTORIES sets their number, of which this runs a fifth.
 
 use strict;
@@ -88,6 +89,38 @@ sub hold {
     return;
 }
 
+sub interrupt {
+    my ($now, $connect_failed) = @_;
+
+    $gate{failed} = $now if $connect_failed;
+
+    if ($connect_failed || $gate{hold} > $now || $gate{pause} > $now) {
+        $gate{interrupted} = $now;
+
+    } elsif (!number_of('waiting') && number_of('running') < $gate{limit}
+             && $now - $gate{failed} >= 1500)
+    {
+        $seen{recovery}++ if $gate{interrupted};
+        $gate{interrupted} = 0;
+    }
+
+    return;
+}
+
+# Returns whether the worker is idle.
+
+sub renew {
+    my ($worker, $now, $has_changes) = @_;
+
+    my $is_idle = !$has_changes && !@tickets && $gate{hold} <= $now;
+
+    @$worker{qw/renewed lease/} = $is_idle ? (0, $now + 90_000) : ($now, $now + 6000);
+    expire($now) if $gate{hold} <= $now;
+    $seen{idleness} += $is_idle;
+
+    return $is_idle;
+}
+
 sub new_ticket {
     my ($worker, $state, $group) = @_;
 
@@ -109,24 +142,25 @@ sub call {
     my @kept = $replaces ? map { new_ticket($worker, @$_{qw/state group/}) } @own : ();
     my @added = ((map { [ $_, 'r' ] } grep { $_->{state} eq 'running' } @kept),
                  (map { [ $_, 'w' ] } grep { $_->{state} eq 'waiting' } @kept),
-                 map { [ new_ticket($worker, 'waiting'), 'n' ] } 1 .. pick(0, 1, 1, 2, 5));
+                 map { [ new_ticket($worker, 'waiting'), 'n' ] } 1 .. $gate{load} * pick(0, 1, 1, 2, 5));
+    my $connect_failed = rand() < 0.03 ? 1 : 0;
 
     my $reply = $worker->sync(replaces => $replaces ? 1 : 0, finish => [ map { name_of($_) } @finished ],
-                              add => [ map { $_->[1] . name_of($_->[0]) } @added ]);
+                              add => [ map { $_->[1] . name_of($_->[0]) } @added ],
+                              connect_failed => $connect_failed);
 
-    hold($now) if !$worker->{lease} && $worker->{has_called}
-                  || $now - $gate{seen} >= 3000 && ($worker->{has_called} || number_of('running'));
+    hold($now) if $now - $gate{seen} >= 3000
+                  && ($replaces && $worker->{has_called} || number_of('running'));
+    interrupt($now, $connect_failed);
     $worker->{expected} = [] if $replaces;
 
-    if ($replaces || $now - ($worker->{lease} - 6000) >= 500) {
-        $worker->{lease} = $now + 6000;
-        expire($now) if $gate{hold} <= $now;
-    }
-
+    my $is_idle = ($replaces || $now - $worker->{renewed} >= 500)
+                  && renew($worker, $now, @finished + @added);
     my %gone = map { $_ => 1 } $replaces ? @own : @finished;
 
     @tickets = grep { !$gone{$_} } @tickets;
-    @gate{qw/seen is_open/} = ($now, $gate{hold} <= $now && $gate{pause} <= $now);
+    $gate{seen} = $now if !$is_idle;
+    $gate{is_open} = $gate{hold} <= $now && $gate{pause} <= $now;
     $worker->{has_called} = 1;
 
     my @rejected = map { $_->[0]{id} } grep { !add(@$_) } @added;
@@ -140,6 +174,8 @@ sub call {
     my $got = "$reply->{accepted}, granted @{ $reply->{granted} }, rejected @{ $reply->{rejected} }, "
               . "counts @{ f('gate_list', 'app') }[5, 6]";
 
+    $expected .= ", interrupted $gate{interrupted}, idle " . !!$is_idle;
+    $got .= ", interrupted $reply->{interrupted_at}, idle " . ($reply->{next} == 30_000);
     $seen{grant} += @granted;
     $seen{rejection} += @rejected;
 
@@ -162,7 +198,7 @@ sub history {
     $r->call('FLUSHALL');
     @tickets = %served = ();
     %gate = (workers => \@workers, limit => 2, group_limit => 0, places => 1000, pause => 0,
-             turn => 0, seen => now_ms(), hold => now_ms() + 1500);
+             turn => 0, seen => now_ms(), hold => now_ms() + 1500, failed => 0, load => 1);
 
     my @alive = @workers;
 
@@ -173,6 +209,7 @@ sub history {
 
         return "step $step: $problem" if $problem;
 
+        $gate{load} = pick(0, 1, 1) if rand() < 0.04;
         change() if rand() < 0.05;
         @alive = (shuffle @workers)[ 0 .. pick(0, 1, 2, 2) ] if rand() < 0.04;
         advance(rand() < 0.01 ? 7 : pick(0, 0, 0.125, 0.25, 1));
@@ -182,6 +219,6 @@ sub history {
 }
 
 is(history(), '', "history $_") for 1 .. (($ENV{MODEL_HISTORIES} // 100) + 4) / 5;
-ok($seen{$_}, "the histories include: $_") for qw/grant rejection expiry/;
+ok($seen{$_}, "the histories include: $_") for qw/grant rejection expiry idleness recovery/;
 
 done_testing;

@@ -68,7 +68,9 @@ subtest 'after a silence, nothing expires before workers have returned' => sub {
 
     fresh();
     advance(3);
-    is(granted($one, adding(n => 1)), '', 'also if Redis knows of no slot');
+    $two->sync;
+    is(granted($one, replaces => 1, adding(n => 1)), '',
+       'also if Redis knows of no slot, and an idle worker has returned first');
     fresh();
     advance(3);
     is(granted(NgxQueues::GateWorker->new('c'), adding(n => 1)), 1, 'but not after a restart of nginx');
@@ -77,7 +79,7 @@ subtest 'after a silence, nothing expires before workers have returned' => sub {
 subtest 'a pause that reaches Redis before the workers return' => sub {
     for my $case ([ 1.499, 0 ], [ 1.5, 1 ]) {
         fresh();
-        $one->sync;
+        $one->sync(adding(n => 1));
         advance($case->[0]);
         is(f('gate_update', 'app', '', '', '', 60_000)->[7], $case->[1],
            "incomplete counts after $case->[0] seconds of silence");
@@ -87,6 +89,44 @@ subtest 'a pause that reaches Redis before the workers return' => sub {
     ok(named('gate_list', 'app')->{gates}[0]{is_holding}, 'a drain waits for their requests');
     advance(0.001);
     ok(!named('gate_list', 'app')->{gates}[0]{is_holding}, 'but not for ever');
+};
+
+subtest 'a worker whose lease has ended holds the others only for running requests' => sub {
+    for my $kind (qw/w r/) {
+        fresh();
+        $two->sync(adding(n => 1));
+        advance(2), $two->sync for 1 .. 3;
+        ok(!$one->sync->{accepted}, 'it must register again');
+        is($one->sync(replaces => 1, adding($kind => 2))->{hold_until},
+           $kind eq 'r' ? now_ms() + 1500 : 0, "with a ticket of kind $kind");
+    }
+};
+
+subtest 'an idle gate' => sub {
+    my $lease = sub { $r->call('ZSCORE', "$KEY:leases", sprintf '%s%014d', $one->{name}, 1) - now_ms() };
+
+    fresh();
+    is($one->sync->{next}, 30_000, 'needs a call every 30 seconds');
+    is($lease->(), 90_000, 'for a long lease');
+    advance(30);
+    $one->sync;
+    is(granted($one, adding(n => 1)), 1, 'the silence delays no request');
+    is($lease->(), 6000, 'a ticket shortens the lease');
+    is($two->sync(replaces => 1)->{next}, -1, 'and no worker becomes idle');
+};
+
+subtest 'an application that stays unreachable' => sub {
+    my $until = sub { named('gate_list', 'app')->{gates}[0]{unreachable_until} };
+
+    fresh();
+    $one->sync(adding(n => 1));
+    $one->sync(connect_failed => 1), advance(1) for 1 .. 10;
+    is($until->(), 0, 'is no problem after 9 seconds');
+    is($one->sync(connect_failed => 1)->{unreachable_until}, now_ms() + 1500, 'but after 10');
+    is($until->(), now_ms() + 1500, 'also for the API');
+    advance(1.5);
+    is($until->(), 0, 'until the reports end');
+    is($one->sync(connect_failed => 1)->{unreachable_until}, 0, 'the next restart counts from 0');
 };
 
 subtest 'a replica that is behind' => sub {

@@ -7,7 +7,7 @@ package NgxQueues::GateWorker;
 #     # the named columns; "granted" and "rejected" are lists of ids
 #
 # The first call replaces the registration, and so does one with replaces => 1.
-# Further options: is_partial, directive, and settings (a list of six).
+# Further options: is_partial, connect_failed, directive, and settings (a list of six).
 
 use strict;
 use warnings;
@@ -18,8 +18,9 @@ use NgxQueues::Functions;
 
 our @EXPORT = qw/ticket directive/;
 
-my @COLUMNS = qw/accepted now_ms next is_holding extended version declared max_concurrency
-                 group_limit max_waiting paused_until/;
+my @SETTINGS = qw/version declared max_concurrency group_limit max_waiting paused_until/;
+my @COLUMNS = (qw/accepted now_ms next hold_until interrupted_at unreachable_until extended/,
+               @SETTINGS);
 
 # The id is also the arrival time.
 
@@ -44,7 +45,8 @@ sub sync {
     my @finished = @{ $options{finish} // [] };
     my $values = f('gate_sync', @$self{qw/gate name/}, ++$self->{number}, $self->{confirmed},
                    $options{replaces} // ($self->{confirmed} ? 0 : 1), $options{is_partial} // 0,
-                   $options{directive} // 0, @{ $options{settings} // $self->{settings} },
+                   $options{connect_failed} // 0, $options{directive} // 0,
+                   @{ $options{settings} // $self->{settings} },
                    scalar @finished, @finished, @{ $options{add} // [] });
 
     die "gate_sync: $values\n" if ref $values ne 'ARRAY';
@@ -53,7 +55,7 @@ sub sync {
 
     $reply{granted} = [ splice @$values, 0, shift @$values ];
     $reply{rejected} = $values;
-    $self->{settings} = [ @reply{ @COLUMNS[ 5 .. 10 ] } ];
+    $self->{settings} = [ @reply{@SETTINGS} ];
     $self->{confirmed} = $self->{number} if $reply{accepted};
 
     return \%reply;

@@ -8,7 +8,8 @@ package NgxQueues::Gates;
 #     $site->app->serve;
 #     $site->finish;
 #
-# Options: gate (its parameters), nodes (default: 1), and those of
+# Options: gate (its parameters), nodes (default: 1), modules (another build for
+# each node that has an entry), await_open (default: 1), and those of
 # NgxQueues::Server. In "http" and "locations", APP is the application's address.
 # "/" waits with the query's group. Each node has two workers with a listening
 # socket each, so that requests spread over them.
@@ -38,6 +39,7 @@ sub new {
     for my $index (0 .. ($options{nodes} // 1) - 1) {
         my $node = NgxQueues::Server->new(workers => 2, %options, start => 0,
                                           $index ? (node_of => $self->node, redis => undef) : (),
+                                          $options{modules} ? (module => $options{modules}[$index]) : (),
                                           http => '', locations => '');
 
         push @{ $self->{nodes} }, $node;
@@ -45,7 +47,7 @@ sub new {
         $node->start;
     }
 
-    $self->await_open;
+    $self->await_open if $options{await_open} // 1;
 
     return $self;
 }
@@ -142,10 +144,22 @@ sub await_open {
         my $redis = $self->redis->client;
         my %fields = @{ $redis->call('HGETALL', $KEY) };
         my (undef, undef, undef, $seen, $hold_until) = split ' ', $fields{c} // '';
+        my $is_idle = grep { /^\w{26} \d+ 0 / } values %fields;
 
-        $seen && $seen >= $hold_until && grep({ /^w:/ } keys %fields) >= $workers
+        # Idle calls leave "seen" as it is.
+
+        $seen && ($seen >= $hold_until || $is_idle && !$self->gate->{counts}{incomplete})
+            && grep({ /^w:/ } keys %fields) >= $workers
             && !grep { $self->offline_workers($_) } 0 .. $#{ $self->{nodes} };
     } 30;
+}
+
+# Makes idle workers call, as a changed setting does.
+
+sub wake_workers {
+    my ($self) = @_;
+
+    return $self->redis->client->call('SPUBLISH', 'ngxq:{o/p}:w', 'gate changed');
 }
 
 # Waits until every worker has read a reply that Redis gave after this call began.
@@ -161,8 +175,29 @@ sub await_settings {
     return wait_for {
         my %now = $numbers->();
 
+        $self->wake_workers;
         !grep { $now{$_} && $now{$_} < $before{$_} + 2 } keys %before;
     };
+}
+
+# Waits until the gate's workers have stopped calling every second.
+
+sub await_idle {
+    my ($self) = @_;
+
+    return wait_for { !grep { /^\w{26} \d+ [1-9]/ } @{ $self->redis->client->call('HVALS', $KEY) } };
+}
+
+# Idle workers notice an outage only at a request. This sends requests that the
+# gate does not admit, until all workers of the node have noticed it.
+
+sub await_offline {
+    my ($self, $index, $uri) = @_;
+
+    return wait_for {
+        responses(map { $self->start($uri, node => $index) } 1 .. 8);
+        $self->offline_workers($index) == $self->node($index)->worker_pids;
+    } 30;
 }
 
 # How many of a node's workers have last logged that they cannot use Redis.
