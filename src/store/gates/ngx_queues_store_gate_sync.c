@@ -226,7 +226,7 @@ ngx_queues_gate_sync_accepted(ngx_queues_gate_t *gate,
     delay = (!is_subscribed && gate->row->waiting) ? NGX_QUEUES_GATE_POLL
                                                    : NGX_QUEUES_GATE_RENEW;
 
-    if (gate->call_again || gate->nfinished
+    if (gate->call_again || gate->sync.posted || gate->nfinished
         || !ngx_queue_empty(&gate->unsent))
     {
         delay = 0;
