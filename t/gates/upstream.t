@@ -270,9 +270,9 @@ subtest 'the end of a slot' => sub {
     }
 };
 
-subtest 'a request keeps its slot across redirects' => sub {
+subtest 'a request keeps its slot across redirects within its gate' => sub {
     for my $case ([ '/accel', headers => "X-Accel-Redirect: /second\r\n" ],
-                  [ '/elsewhere', headers => "X-Accel-Redirect: /other\r\n" ],
+                  [ '/indirect', headers => "X-Accel-Redirect: /static/missing\r\n" ],
                   [ '/intercept', status => 404 ], [ '/down' ])
     {
         my ($uri, @response) = @$case;
@@ -301,6 +301,38 @@ subtest 'a request keeps its slot across redirects' => sub {
     $app->serve(headers => "X-Accel-Redirect: /static/file\r\n");
     is(summary($pending), '200 file', 'a redirect to a file');
     $site->await_counts(0, 0);
+};
+
+subtest 'a redirect out of the gate ends the slot' => sub {
+    for my $target (qw{/off /other}) {
+        my $pending = $site->start('/out');
+
+        $app->serve(headers => "X-Accel-Redirect: $target\r\n");
+
+        my $request = $app->take;
+
+        $site->await_counts(0, 0, $target);
+        while_taken(sub {
+            $app->respond($request, headers => "X-Accel-Redirect: /back\r\n");
+            $site->await_counts(1, 1, 'a redirect back waits again');
+        });
+        $app->serve;
+        is(summary($pending), '200 /back', 'and then runs');
+    }
+};
+
+subtest 'a second gate rejects a request that an application has seen' => sub {
+    while_taken(sub {
+        my $pending = $site->start('/other?seen', method => 'POST', body => 'pay');
+
+        $app->serve(headers => "X-Accel-Redirect: /short\r\n");
+
+        my $response = response($pending);
+
+        is($response->{status}, 502, 'with 502');
+        ok(!$response->{headers}{'retry-after'}, 'without Retry-After');
+        like($site->logged('/other?seen'), qr{^502 timeout o/p/app }, 'the log has the cause');
+    });
 };
 
 subtest "a request that reached no application waits at its fallback's gate" => sub {

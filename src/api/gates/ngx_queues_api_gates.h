@@ -79,6 +79,7 @@ typedef struct {
     unsigned                      reconnecting:1;   /* between two tries */
     unsigned                      admitted:1;   /* it has used its slot */
     unsigned                      rejected:1;
+    unsigned                      was_seen:1;   /* behind an earlier gate */
     unsigned                      lacks_resources:1;    /* in this worker */
     unsigned                      uncounted:1;
 } ngx_queues_gate_request_t;

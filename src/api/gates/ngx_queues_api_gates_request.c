@@ -76,6 +76,7 @@ ngx_queues_gate_request_create(ngx_http_request_t *r)
 ngx_int_t
 ngx_queues_gate_phase_handler(ngx_http_request_t *r)
 {
+    ngx_queues_gate_t          *gate;
     ngx_queues_conf_loc_t      *qlcf;
     ngx_queues_gate_request_t  *gated;
 
@@ -99,9 +100,26 @@ ngx_queues_gate_phase_handler(ngx_http_request_t *r)
         ngx_queues_gate_stop_preparing(gated);
     }
 
-    qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
+    /* try_files can lead back to the gate, and a file's header ends the slot */
 
-    if (qlcf->wait == NULL || qlcf->api || r->content_handler == NULL) {
+    if (r->content_handler == NULL) {
+        return NGX_DECLINED;
+    }
+
+    qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
+    gate = (qlcf->wait && qlcf->api == NULL) ? qlcf->wait->gate : NULL;
+
+    /* a redirect has led to another gate, or to none */
+
+    if (gated && gated->ticket.gate != gate) {
+        ngx_queues_gate_release(gated);
+
+        gated->admitted = 0;
+        gated->was_seen |= gated->upstream.has_sent;
+        gated->upstream.has_sent = 0;
+    }
+
+    if (gate == NULL) {
         return NGX_DECLINED;
     }
 
@@ -137,6 +155,16 @@ ngx_queues_gate_wait(ngx_queues_gate_request_t *gated, ngx_msec_int_t delay)
 }
 
 
+/* A 503 claims that no application has seen the request. */
+
+static ngx_int_t
+ngx_queues_gate_failure_status(ngx_queues_gate_request_t *gated)
+{
+    return (gated->was_seen || gated->upstream.has_sent)
+           ? NGX_HTTP_BAD_GATEWAY : NGX_HTTP_SERVICE_UNAVAILABLE;
+}
+
+
 static void
 ngx_queues_gate_enter(ngx_queues_gate_request_t *gated)
 {
@@ -153,7 +181,7 @@ ngx_queues_gate_enter(ngx_queues_gate_request_t *gated)
                       "location", &conf->path);
 
         r->error_page = 1;
-        ngx_queues_gate_respond(r, NGX_HTTP_SERVICE_UNAVAILABLE);
+        ngx_queues_gate_respond(r, ngx_queues_gate_failure_status(gated));
         return;
     }
 
@@ -193,15 +221,6 @@ ngx_queues_gate_prepared(ngx_queues_gate_request_t *gated)
 {
     ngx_queues_ticket_t *ticket = &gated->ticket;
 
-    /* a request that no application has seen must pass its fallback's gate */
-
-    if (gated->admitted && !gated->upstream.has_sent
-        && gated->conf->gate != ticket->gate)
-    {
-        ngx_queues_gate_release(gated);
-        gated->admitted = 0;
-    }
-
     if (gated->admitted) {
 
         /* after a redirect: the slot is kept, and nothing is repeated */
@@ -228,15 +247,12 @@ ngx_queues_gate_fail(ngx_queues_gate_request_t *gated,
 {
     ngx_http_request_t *r = gated->request;
 
-    /* a 503 would claim that the application has not seen the request */
-
     gated->rejected = !gated->upstream.has_sent;
     gated->outcome = gated->rejected ? outcome : NGX_QUEUES_GATE_UNREACHABLE;
     gated->waited = ngx_current_msec - gated->ticket.since;
 
     ngx_queues_gate_release(gated);
-    ngx_queues_gate_respond(r, gated->rejected ? NGX_HTTP_SERVICE_UNAVAILABLE
-                                               : NGX_HTTP_BAD_GATEWAY);
+    ngx_queues_gate_respond(r, ngx_queues_gate_failure_status(gated));
 }
 
 

@@ -409,7 +409,8 @@ ngx_queues_gate_header_filter(ngx_http_request_t *r)
         ngx_queues_gate_release(gated);
     }
 
-    if (gated->rejected && r->headers_out.status >= NGX_HTTP_BAD_REQUEST
+    if (gated->rejected && !gated->was_seen
+        && r->headers_out.status >= NGX_HTTP_BAD_REQUEST
         && ngx_queues_http_add_header(r, "Retry-After", &retry_after) != NGX_OK)
     {
         return NGX_ERROR;
