@@ -20,13 +20,14 @@ my @invalid = (
     [ 'queues_gate o/p/b timeout=1s;', '', 'unknown parameter "timeout="' ],
     [ 'queues_gate o/p/a;', '', 'the gate is duplicate' ],
     (map { [ '', "queues_wait o/p/a $_;", qq(invalid "$_") ] } qw/timeout=0 timeout=61m/),
+    [ '', 'queues_wait o/p/a bypass=$missing;', 'unknown "missing" variable' ],
     [ '', 'queues_wait app;', 'write ORGANIZATION/PROJECT/GATE' ],
     [ '', 'queues_wait o/p/b;', 'unknown gate: add "queues_gate o/p/b;"' ],
     [ '', 'queues_wait off timeout=1s;', '"off" takes no parameters' ],
     [ '', 'queues_wait off; queues_wait o/p/a;', '"queues_wait" directive is duplicate' ],
 );
 
-plan tests => 2 * @invalid + 1;
+plan tests => 2 * @invalid + 3;
 
 my @blocks = map { <<"END" } @invalid;
 
@@ -61,3 +62,18 @@ location / { queues_wait o/p/a timeout=1h; return 204; }
 --- request
 GET /
 --- error_code: 204
+
+=== with bypass=, an application can call itself through its only slot
+--- http_config
+queues_gate o/p/a max_concurrency=1;
+$TEST_NGINX_QUEUES
+--- config
+queues_wait o/p/a bypass=$arg_own;
+location /page { proxy_pass http://127.0.0.1:$server_port/part?own=1; }
+location /part { proxy_pass http://127.0.0.1:$server_port/text; }
+location /text { return 200 "done\n"; }
+--- request
+GET /page
+--- timeout: 20
+--- response_body
+done

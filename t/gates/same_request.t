@@ -53,7 +53,7 @@ sub server {
     my ($name) = @_;
 
     my $text = join "\n", map {
-        my $wait = $name eq 'gated' ? "queues_wait o/p/app timeout=5m group_id=$locations[$_]{group};" : '';
+        my $wait = $name eq 'gated' ? "queues_wait o/p/app timeout=5m bypass=\$never group_id=$locations[$_]{group};" : '';
 
         "location $locations[$_]{match} { $wait $locations[$_]{text} }" =~ s/\bID\b/$_/gr;
     } 0 .. $#locations;
@@ -77,6 +77,7 @@ map $http_authorization $named { "~^(?<rest>B)earer" named; }
 map $http_authorization $ungrouped { "~^Bearer" ungrouped; }
 map $http_authorization $unmatched { "~^Basic (.+)$" $1; default none; }
 map $http_authorization $fresh { volatile; "~^(...)" $1; }
+map $http_authorization $never { "~^(?<rest>Be)(arer)" 0; }
 map $uri $by_uri { "~(\w+)$" $1; }
 queues_gate o/p/fallback;
 log_format mirrored '$request_uri $mirrored';

@@ -23,6 +23,7 @@ root %%DIR%%;
 END
 queues_wait o/p/app timeout=5m;
 location /off { queues_wait off; proxy_pass http://APP; }
+location /exempt { queues_wait o/p/app bypass=\$arg_own; proxy_pass http://APP; }
 location /static { try_files \$uri \@app; }
 location \@app { proxy_pass http://APP; }
 location /denied { deny all; proxy_pass http://APP; }
@@ -105,6 +106,10 @@ subtest 'what never waits' => sub {
         is(summary($pending), '200 /off', 'queues_wait off');
         is($site->logged('/off'), '200 - - - 200', 'which has no variables');
 
+        $pending = $site->start('/exempt?own=00');
+        $app->serve;
+        is($site->logged('/exempt?own=00'), '200 - - - 200', 'bypass= does the same');
+
         $pending = $site->start('/auth');
         is($app->serve(status => 403)->{uri}, '/check', 'the subrequest of auth_request');
         is(statuses($pending), 403, 'decides first');
@@ -116,7 +121,7 @@ subtest 'what never waits' => sub {
 };
 
 for my $case ([ GET => '/static/missing' ], [ GET => '/if?a=1' ], [ PUT => '/if' ],
-              [ POST => '/mirror' ])
+              [ POST => '/mirror' ], [ GET => '/exempt' ], [ GET => '/exempt?own=0' ])
 {
     my ($method, $uri) = @$case;
     my $pending;
@@ -304,7 +309,7 @@ subtest 'a request keeps its slot across redirects within its gate' => sub {
 };
 
 subtest 'a redirect out of the gate ends the slot' => sub {
-    for my $target (qw{/off /other}) {
+    for my $target (qw{/off /other /exempt?own=1}) {
         my $pending = $site->start('/out');
 
         $app->serve(headers => "X-Accel-Redirect: $target\r\n");

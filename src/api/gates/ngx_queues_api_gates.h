@@ -17,6 +17,7 @@ struct ngx_queues_wait_conf_s {
     ngx_queues_gate_t            *gate;
     ngx_msec_t                    timeout;
     ngx_http_complex_value_t     *group;        /* or NULL */
+    ngx_http_complex_value_t     *bypass;       /* or NULL */
 
     u_char                       *file;
     ngx_uint_t                    line;
@@ -121,6 +122,10 @@ void ngx_queues_gate_rewind(ngx_http_request_t *r,
 /* Undoes that for the variables that have not changed since. */
 void ngx_queues_gate_undo_rewind(ngx_http_request_t *r,
     ngx_queues_gate_snapshots_t *all, ngx_queues_gate_snapshot_t *snapshot);
+
+/* Evaluates a value, and leaves the captures and variables as they were. */
+ngx_int_t ngx_queues_gate_evaluate(ngx_http_request_t *r,
+    ngx_http_complex_value_t *value, ngx_str_t *result);
 
 
 /*

@@ -56,6 +56,8 @@ static const ngx_queues_param_t  ngx_queues_wait_params[] = {
       .min = 1, .max = NGX_QUEUES_GATE_TIMEOUT_MAX },
     { "group_id", ngx_queues_param_complex,
       ngx_queues_param_field(ngx_queues_wait_conf_t, group) },
+    { "bypass", ngx_queues_param_complex,
+      ngx_queues_param_field(ngx_queues_wait_conf_t, bypass) },
     { .name = NULL }
 };
 

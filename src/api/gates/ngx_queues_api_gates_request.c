@@ -76,6 +76,7 @@ ngx_queues_gate_request_create(ngx_http_request_t *r)
 ngx_int_t
 ngx_queues_gate_phase_handler(ngx_http_request_t *r)
 {
+    ngx_str_t                   bypass;
     ngx_queues_gate_t          *gate;
     ngx_queues_conf_loc_t      *qlcf;
     ngx_queues_gate_request_t  *gated;
@@ -108,6 +109,17 @@ ngx_queues_gate_phase_handler(ngx_http_request_t *r)
 
     qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
     gate = (qlcf->wait && qlcf->api == NULL) ? qlcf->wait->gate : NULL;
+
+    if (gate && qlcf->wait->bypass) {
+        if (ngx_queues_gate_evaluate(r, qlcf->wait->bypass, &bypass) != NGX_OK)
+        {
+            return NGX_HTTP_INTERNAL_SERVER_ERROR;
+        }
+
+        if (bypass.len && !ngx_queues_text_is(&bypass, "0")) {
+            gate = NULL;
+        }
+    }
 
     /* a redirect has led to another gate, or to none */
 

@@ -104,9 +104,9 @@ ngx_queues_gate_is_assignable(ngx_http_core_main_conf_t *cmcf, ngx_uint_t index)
 }
 
 
-void
-ngx_queues_gate_rewind(ngx_http_request_t *r,
-    ngx_queues_gate_snapshots_t *all, ngx_queues_gate_snapshot_t *snapshot)
+static void
+ngx_queues_gate_restore(ngx_http_request_t *r,
+    ngx_queues_gate_snapshot_t *snapshot)
 {
     ngx_http_variable_value_t *saved = snapshot->variables;
 
@@ -114,8 +114,6 @@ ngx_queues_gate_rewind(ngx_http_request_t *r,
     ngx_http_core_main_conf_t  *cmcf;
 
     cmcf = ngx_http_get_module_main_conf(r, ngx_http_core_module);
-
-    ngx_queues_gate_save(r, &all->before_rewind);
 
     for (i = 0; i < cmcf->variables.nelts; i++) {
         if (!ngx_queues_gate_same_value(&r->variables[i], &saved[i])
@@ -139,6 +137,15 @@ ngx_queues_gate_rewind(ngx_http_request_t *r,
 }
 
 
+void
+ngx_queues_gate_rewind(ngx_http_request_t *r,
+    ngx_queues_gate_snapshots_t *all, ngx_queues_gate_snapshot_t *snapshot)
+{
+    ngx_queues_gate_save(r, &all->before_rewind);
+    ngx_queues_gate_restore(r, snapshot);
+}
+
+
 /* A mirror that is still running needs its values, and so does the log. */
 
 void
@@ -157,4 +164,23 @@ ngx_queues_gate_undo_rewind(ngx_http_request_t *r,
             r->variables[i] = all->before_rewind.variables[i];
         }
     }
+}
+
+
+ngx_int_t
+ngx_queues_gate_evaluate(ngx_http_request_t *r, ngx_http_complex_value_t *value,
+    ngx_str_t *result)
+{
+    ngx_int_t                   rc;
+    ngx_queues_gate_snapshot_t  snapshot;
+
+    if (ngx_queues_gate_snapshot_create(r, &snapshot) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    ngx_queues_gate_save(r, &snapshot);
+    rc = ngx_http_complex_value(r, value, result);
+    ngx_queues_gate_restore(r, &snapshot);
+
+    return rc;
 }
