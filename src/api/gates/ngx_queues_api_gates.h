@@ -14,7 +14,7 @@ typedef struct ngx_queues_wait_conf_s  ngx_queues_wait_conf_t;
 struct ngx_queues_wait_conf_s {
     ngx_queues_wait_conf_t       *next;
     ngx_str_t                     path;
-    ngx_queues_gate_t            *gate;
+    ngx_queues_gate_t            *gate;         /* NULL for "off" */
     ngx_msec_t                    timeout;
     ngx_http_complex_value_t     *group;        /* or NULL */
     ngx_http_complex_value_t     *bypass;       /* or NULL */
@@ -22,6 +22,11 @@ struct ngx_queues_wait_conf_s {
     u_char                       *file;
     ngx_uint_t                    line;
     ngx_uint_t                    has_handler;  /* in any of its locations */
+
+    /* the first location with an upstream, and one with a different upstream */
+    ngx_http_upstream_srv_conf_t *upstream;
+    ngx_str_t                    *location;
+    ngx_str_t                    *other_location;
 };
 
 
@@ -91,12 +96,18 @@ typedef struct {
 
 /* _conf.c */
 
-/* Records whether a merged location has anything that can wait. */
-void ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *qlcf);
-
 /* Links each queues_wait to its gate, after all directives have been read. */
 ngx_int_t ngx_queues_api_gates_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
+
+
+/* _warnings.c */
+
+/* Records what a merged location has that can wait. */
+void ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *qlcf);
+
+/* Warns if a queues_wait does not do what it seems to. */
+void ngx_queues_gate_check_wait(ngx_conf_t *cf, ngx_queues_wait_conf_t *wait);
 
 /* Warns if a gate's waiters could take all connections. */
 void ngx_queues_api_gates_check_connections(ngx_cycle_t *cycle);

@@ -165,24 +165,13 @@ ngx_queues_gate_set_wait(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
         return "is duplicate";
     }
 
-    if (ngx_queues_text_is(&args[1], "off")) {
-        qlcf->wait = NULL;
-
-        return cf->args->nelts == 2
-               ? NGX_CONF_OK
-               : ngx_queues_conf_reject(cf, &args[2],
-                                        "\"off\" takes no parameters");
-    }
-
     wait = ngx_pcalloc(cf->pool, sizeof(ngx_queues_wait_conf_t));
-
-    if (wait == NULL || ngx_queues_gate_parse_path(cf, &named) != NGX_CONF_OK) {
+    if (wait == NULL) {
         return NGX_CONF_ERROR;
     }
 
     qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
 
-    wait->path = named.path;
     wait->timeout = 30000;
     wait->file = cf->conf_file->file.name.data;
     wait->line = cf->conf_file->line;
@@ -191,20 +180,20 @@ ngx_queues_gate_set_wait(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     qmcf->waits = wait;
     qlcf->wait = wait;
 
-    return ngx_queues_params_read(cf, 2, ngx_queues_wait_params, 0, wait);
-}
-
-
-void
-ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *qlcf)
-{
-    ngx_http_core_loc_conf_t  *clcf;
-
-    clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
-
-    if (qlcf->wait && clcf->handler && qlcf->api == NULL) {
-        qlcf->wait->has_handler = 1;
+    if (ngx_queues_text_is(&args[1], "off")) {
+        return cf->args->nelts == 2
+               ? NGX_CONF_OK
+               : ngx_queues_conf_reject(cf, &args[2],
+                                        "\"off\" takes no parameters");
     }
+
+    if (ngx_queues_gate_parse_path(cf, &named) != NGX_CONF_OK) {
+        return NGX_CONF_ERROR;
+    }
+
+    wait->path = named.path;
+
+    return ngx_queues_params_read(cf, 2, ngx_queues_wait_params, 0, wait);
 }
 
 
@@ -215,28 +204,21 @@ ngx_queues_api_gates_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     ngx_queues_wait_conf_t     *wait;
     ngx_http_core_main_conf_t  *cmcf;
 
-    if (qmcf->waits == NULL) {
-        return NGX_OK;
-    }
-
     for (wait = qmcf->waits; wait; wait = wait->next) {
         wait->gate = *ngx_queues_gate_find(qmcf, &wait->path);
 
-        if (wait->gate == NULL) {
+        if (wait->gate == NULL && wait->path.len) {
             return ngx_queues_conf_error(cf,
                           "\"queues_wait %V\" names an unknown gate: add "
                           "\"queues_gate %V;\" to \"http\"",
                           &wait->path, &wait->path);
         }
 
-        /* typically beside try_files, whose fallback does not inherit it */
+        ngx_queues_gate_check_wait(cf, wait);
+    }
 
-        if (!wait->has_handler) {
-            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
-                          "\"queues_wait %V\" in %s:%ui has no effect: move it "
-                          "to the location that has \"proxy_pass\" or another "
-                          "\"*_pass\"", &wait->path, wait->file, wait->line);
-        }
+    if (qmcf->gates == NULL) {
+        return NGX_OK;
     }
 
     cmcf = ngx_http_conf_get_module_main_conf(cf, ngx_http_core_module);
@@ -249,30 +231,4 @@ ngx_queues_api_gates_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     *handler = ngx_queues_gate_phase_handler;
 
     return NGX_OK;
-}
-
-
-void
-ngx_queues_api_gates_check_connections(ngx_cycle_t *cycle)
-{
-    ngx_uint_t               connections;
-    ngx_core_conf_t         *ccf;
-    ngx_queues_gate_t       *gate;
-    ngx_queues_conf_main_t  *qmcf;
-
-    qmcf = ngx_http_cycle_get_module_main_conf(cycle, ngx_queues_module);
-    ccf = (ngx_core_conf_t *) ngx_get_conf(cycle->conf_ctx, ngx_core_module);
-
-    connections = cycle->connection_n * ccf->worker_processes;
-
-    for (gate = qmcf ? qmcf->gates : NULL; gate; gate = gate->next) {
-        if (gate->directive.max_waiting > connections) {
-            ngx_log_error(NGX_LOG_WARN, cycle->log, 0,
-                          "\"queues_gate %V\" lets %uL requests wait, but all "
-                          "workers together have only %ui connections: lower "
-                          "\"max_waiting=\" or raise \"worker_connections\"",
-                          &gate->path, gate->directive.max_waiting,
-                          connections);
-        }
-    }
 }

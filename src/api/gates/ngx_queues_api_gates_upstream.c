@@ -425,7 +425,7 @@ ngx_queues_gate_header_filter(ngx_http_request_t *r)
 void
 ngx_queues_api_gates_start(ngx_queues_conf_main_t *qmcf)
 {
-    if (qmcf->waits) {
+    if (qmcf->gates) {
         ngx_queues_gate_next_header_filter = ngx_http_top_header_filter;
         ngx_http_top_header_filter = ngx_queues_gate_header_filter;
     }

@@ -1,0 +1,47 @@
+#!/usr/bin/perl
+
+# nginx -t warns of a queues_wait that does not do what it seems to, and not of
+# its correct neighbors.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Server;
+
+my $server = NgxQueues::Server->new(redis => { start => 0 }, start => 0);
+my ($first, $second) = map { "proxy_pass http://127.0.0.1:$_;" } 1, 2;
+my $different = qr{in \S+:\d+ covers different upstreams in the locations "/" and "/a"};
+
+# The content of a second location in a gated server, and its warning.
+
+for my $case (
+    [ 'queues_wait off; try_files $uri /index.php;', qr/off" in \S+:\d+ has no effect.*"bypass="/ ],
+    [ "queues_wait off; location /a/b { $first } location /a/c { $second }" ],
+    [ 'queues_wait off; queues_api;' ],
+    [ $second, $different ],
+    (map { [ "${_}_pass 127.0.0.1:2;", $different ] } qw/fastcgi grpc uwsgi scgi/),
+    [ 'set $memcached_key a; memcached_pass 127.0.0.1:2;', $different ],
+    [ 'proxy_pass http://127.0.0.1:1/path;' ],
+    [ 'proxy_pass http://$host;' ],
+    [ "queues_wait o/p/app; $second if (\$args) { $first }" ],
+    (map { [ "queues_wait o/p/app group_id=$_; $first set \$tenant a;", qr/one group: write "\$$_"/ ] }
+     qw/remote_addr http_x_tenant tenant/),
+    (map { [ "queues_wait o/p/app $_; $first" ] }
+     qw/group_id=reports group_id=http_$host bypass=$arg_a bypass=0/),
+    [ "queues_wait o/p/app bypass=off; $first", qr/"bypass=off" .* no request waits/ ])
+{
+    my ($content, $warning) = @$case;
+
+    $server->configure(http => 'queues_gate o/p/app; queues_push off;',
+        locations => "queues_wait o/p/app; location / { $first } location /a { $content }");
+
+    my ($loads, $output) = $server->test_configuration;
+
+    ok($loads, "$content loads");
+    like(join("\n", $output =~ /\[warn\] (.*)/g), $warning ? qr/\A.*$warning.*\z/ : qr/\A\z/,
+         $warning ? 'with one warning' : 'without a warning');
+}
+
+done_testing;
