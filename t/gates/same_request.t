@@ -34,6 +34,8 @@ sub random_location {
             some('set $mine main-$1;', 'set $http_x_role main;', 'if ($args ~ "^q=(.*)") { set $mine $1; }',
                  'rewrite ^/ID/(.)(.*)$ /new/$2/$1 break;', 'mirror /mirror;', 'mirror_request_body off;',
                  'auth_request /auth; auth_request_set $user $sent_http_x_user;'),
+            some('proxy_cache cache; proxy_cache_key ' . pick(@maps, '$1') . ';',
+                 'proxy_cache_bypass ' . pick(@maps) . ';'),
             map({ 'proxy_set_header X-' . ++$header . " $_;" } shuffle some(@{ pick(\@captures, \@maps) })),
             'proxy_pass http://$to' . join('', map { "/$_" } shuffle some(@{ pick(\@captures, \@maps) })) . ';',
     };
@@ -79,6 +81,8 @@ map $http_authorization $unmatched { "~^Basic (.+)$" $1; default none; }
 map $http_authorization $fresh { volatile; "~^(...)" $1; }
 map $http_authorization $never { "~^(?<rest>Be)(arer)" 0; }
 map $uri $by_uri { "~(\w+)$" $1; }
+proxy_cache_path %%DIR%%/cache keys_zone=cache:1m;
+proxy_cache_methods POST;
 queues_gate o/p/fallback;
 log_format mirrored '$request_uri $mirrored';
 END
@@ -114,7 +118,7 @@ sub start_all {
     my ($host) = @_;
 
     return map {
-        $site->start("/$_/orders/7?q=x", method => 'DELETE', body => "$_",
+        $site->start("/$_/orders/7?q=x", method => 'POST', body => "$_",
                      headers => { Host => $host, Authorization => 'Bearer abc' });
     } 0 .. $#locations;
 }
@@ -142,7 +146,7 @@ sub received {
 my @expected = received(start_all('plain'));
 
 is(scalar(grep { defined } @expected), scalar @locations, 'without the gate, all arrive');
-like($expected[0], qr{^DELETE /orders/7 }, '... at the captured URL');
+like($expected[0], qr{^POST /orders/7 }, '... at the captured URL');
 
 sub compare {
     my ($name, @pending) = @_;
@@ -162,7 +166,7 @@ sub await_reconnects {
     return ok(wait_for(sub {
         my %tries = map { $_ => 0 } 0 .. $#locations;
 
-        $tries{$_}++ for substr($site->node->error_log, $start) =~ m{connect\(\) failed.*"DELETE /(\d+)/}g;
+        $tries{$_}++ for substr($site->node->error_log, $start) =~ m{connect\(\) failed.*"POST /(\d+)/}g;
         all { $_ >= 2 } values %tries;
     }, 30), 'all reconnect');
 }

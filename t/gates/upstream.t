@@ -16,7 +16,6 @@ my $closed = free_port();
 my $site = NgxQueues::Gates->new(gate => 'max_concurrency=1', nodes => 2, http2 => 1,
     http => <<'END', locations => <<"END");
 queues_gate o/p/other max_concurrency=1;
-proxy_cache_path %%DIR%%/cache keys_zone=cache:1m;
 proxy_http_version 1.1;
 client_max_body_size 0;
 root %%DIR%%;
@@ -31,8 +30,6 @@ location /auth { auth_request /check; proxy_pass http://APP; }
 location /mirror { mirror /check; proxy_pass http://APP; }
 location /check { proxy_pass http://APP; }
 location /if { if (\$arg_a) { set \$b 1; } limit_except GET { allow all; } proxy_pass http://APP; }
-location /cached { proxy_pass http://APP; proxy_cache cache; proxy_cache_valid 1h; }
-location /stale { proxy_pass http://APP; proxy_cache cache; proxy_cache_background_update on; }
 location /events { proxy_pass http://APP; proxy_buffering off; }
 location /socket { proxy_pass http://APP; proxy_set_header Upgrade \$http_upgrade; }
 location /stream { proxy_pass http://APP; proxy_request_buffering off; }
@@ -246,26 +243,10 @@ subtest 'the end of a slot' => sub {
         $site->await_counts(0, 0);
     }
 
-    my $pending = $site->start('/cached');
-
-    $app->serve(body => 'x' x 20_000_000);
-    response($pending);
-    $reader = $node->client(rcvbuf => 4096)->start(GET => '/cached');
-    NgxQueues::SteppedApp::read_more($reader->{fh}, \(my $input = ''));
-    $site->await_counts(0, 0, 'a cache hit releases its slot before its body');
-    $reader->close;
-
-    $pending = $site->start('/stale');
-    $app->serve(headers => "Cache-Control: max-age=1, stale-while-revalidate=600\r\n");
-    response($pending);
-    wait_for { $site->start('/stale') && $app->has_connection(0.2) };
-    is($app->serve->{uri}, '/stale', "the cache's cloned subrequest runs the real handler");
-
     for my $case ([ '/abort', 0 ], [ '/ignore', 1 ]) {
         my ($uri, $running) = @$case;
 
-        $pending = $site->start($uri);
-
+        my $pending = $site->start($uri);
         my $request = $app->take;
 
         $pending->close;

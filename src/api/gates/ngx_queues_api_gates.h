@@ -59,13 +59,27 @@ typedef struct {
                                             ngx_int_t rc);
     ngx_uint_t                    nstates;      /* before the first try */
     ngx_uint_t                    err_status;   /* the request's own */
+    ngx_str_t                     content_type; /* from X-Accel-Redirect */
+    size_t                        content_type_len;
 
     unsigned                      preparing:1;  /* r->aio is ours */
     unsigned                      swallowing:1; /* nginx's error follows */
     unsigned                      has_sent:1;   /* any byte, in any try */
     unsigned                      error_page:1; /* the request's own flags */
     unsigned                      header_only:1;
+    unsigned                      keepalive:1;
 } ngx_queues_gate_upstream_t;
+
+
+/* what _cache.c keeps */
+typedef struct {
+    ngx_http_upstream_conf_t     *conf;         /* the upstream's own */
+    ngx_int_t                   (*create_request)(ngx_http_request_t *r);
+
+    ngx_http_cache_t             *entry;        /* ours to free, after a miss */
+    ngx_http_request_t           *update;       /* it has inherited the slot */
+    ngx_http_post_subrequest_t    after_update;
+} ngx_queues_gate_cache_t;
 
 
 /* a request in a location with queues_wait; it survives internal redirects */
@@ -74,7 +88,9 @@ typedef struct {
     ngx_queues_wait_conf_t       *conf;
     ngx_queues_ticket_t           ticket;
     ngx_queues_gate_upstream_t    upstream;
+    ngx_queues_gate_cache_t       cache;
 
+    ngx_str_t                     group;
     ngx_msec_t                    deadline;
     ngx_msec_t                    waited;
     ngx_msec_t                    backoff;
@@ -82,6 +98,7 @@ typedef struct {
     /* ABANDONED while it waits or reconnects */
     ngx_queues_gate_outcome_e     outcome;
 
+    unsigned                      missed:1;     /* the cache; it enters next */
     unsigned                      reconnecting:1;   /* between two tries */
     unsigned                      admitted:1;   /* it has used its slot */
     unsigned                      rejected:1;
@@ -147,6 +164,9 @@ ngx_int_t ngx_queues_gate_evaluate(ngx_http_request_t *r,
 ngx_uint_t ngx_queues_gate_affords_wait(ngx_queues_gate_request_t *gated);
 ngx_uint_t ngx_queues_gate_affords_reconnect(ngx_queues_gate_request_t *gated);
 
+/* The same for a cache lock, without logging. */
+ngx_uint_t ngx_queues_gate_affords_lock_wait(ngx_http_request_t *r);
+
 
 /* _traffic.c */
 
@@ -194,9 +214,46 @@ void ngx_queues_gate_prepare_again(ngx_queues_gate_request_t *gated);
 /* Ends the request if its client leaves.  NGX_ERROR if that is impossible. */
 ngx_int_t ngx_queues_gate_watch_client(ngx_http_request_t *r);
 
+/* Keeps the error response that nginx is about to make from the client. */
+void ngx_queues_gate_expect_error(ngx_queues_gate_request_t *gated);
+
+/* Without a slot, it only reads the cache.  A miss posts the ticket's event. */
+void ngx_queues_gate_start_upstream(ngx_queues_gate_request_t *gated);
+
 /* Each ends a wait: by starting the upstream, or with an error response. */
 void ngx_queues_gate_connect(ngx_queues_gate_request_t *gated);
 void ngx_queues_gate_respond(ngx_http_request_t *r, ngx_int_t status);
+
+
+/* _cache.c */
+
+#if (NGX_HTTP_CACHE)
+
+#define ngx_queues_gate_has_cache(r)                                          \
+    ((r)->upstream->conf->cache                                               \
+     && ((r)->method & (r)->upstream->conf->cache_methods))
+
+/* Call it before each start of an upstream that has a cache. */
+ngx_int_t ngx_queues_gate_cache_prepare(ngx_queues_gate_request_t *gated);
+
+/* Passes the slot to the background update, if the request has created one. */
+void ngx_queues_gate_cache_follow_update(ngx_queues_gate_request_t *gated);
+
+/* Closes the files of a lookup that will be repeated. */
+void ngx_queues_gate_cache_close(ngx_http_request_t *r);
+
+/* Lets other requests fetch the page that this one has missed. */
+void ngx_queues_gate_cache_unlock(ngx_queues_gate_request_t *gated);
+
+#else
+
+#define ngx_queues_gate_has_cache(r)  0
+#define ngx_queues_gate_cache_prepare(gated)  NGX_OK
+#define ngx_queues_gate_cache_follow_update(gated)
+#define ngx_queues_gate_cache_close(r)
+#define ngx_queues_gate_cache_unlock(gated)
+
+#endif
 
 
 #pragma GCC visibility pop

@@ -90,7 +90,7 @@ ngx_queues_gate_phase_handler(ngx_http_request_t *r)
     /* the request has ended, and its post_action passes no header filter */
 
     if (r->post_action) {
-        if (gated) {
+        if (gated && gated->cache.update == NULL) {
             ngx_queues_gate_release(gated);
         }
 
@@ -182,9 +182,6 @@ ngx_queues_gate_enter(ngx_queues_gate_request_t *gated)
 {
     ngx_http_request_t *r = gated->request;
     ngx_queues_wait_conf_t *conf = gated->conf;
-    ngx_queues_gate_snapshots_t *snapshots = gated->upstream.snapshots;
-
-    ngx_str_t  group = ngx_null_string;
 
     if (gated->rejected && gated->ticket.gate == conf->gate) {
         ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
@@ -197,23 +194,36 @@ ngx_queues_gate_enter(ngx_queues_gate_request_t *gated)
         return;
     }
 
-    if (conf->group) {
-        if (ngx_http_complex_value(r, conf->group, &group) != NGX_OK) {
-            ngx_queues_gate_respond(r, NGX_HTTP_INTERNAL_SERVER_ERROR);
-            return;
-        }
-
-        ngx_queues_gate_rewind(r, snapshots, &snapshots->after_handler);
-    }
-
     gated->deadline = ngx_current_msec + conf->timeout;
     gated->backoff = 0;
     gated->rejected = 0;
     gated->lacks_resources = 0;
     gated->uncounted = 1;
 
-    ngx_queues_ticket_enter(&gated->ticket, conf->gate, &group);
+    ngx_queues_ticket_enter(&gated->ticket, conf->gate, &gated->group);
     ngx_queues_gate_wait(gated, (ngx_msec_int_t) conf->timeout);
+}
+
+
+static void
+ngx_queues_gate_arrive(ngx_queues_gate_request_t *gated)
+{
+    ngx_http_request_t *r = gated->request;
+    ngx_http_complex_value_t *group = gated->conf->group;
+
+    /* the group comes first, because a cache key can change the captures */
+
+    ngx_str_null(&gated->group);
+
+    if (group && ngx_queues_gate_evaluate(r, group, &gated->group) != NGX_OK) {
+        ngx_queues_gate_respond(r, NGX_HTTP_INTERNAL_SERVER_ERROR);
+
+    } else if (ngx_queues_gate_has_cache(r)) {
+        ngx_queues_gate_start_upstream(gated);
+
+    } else {
+        ngx_queues_gate_enter(gated);
+    }
 }
 
 
@@ -241,7 +251,7 @@ ngx_queues_gate_prepared(ngx_queues_gate_request_t *gated)
         ngx_queues_gate_connect(gated);
 
     } else if (ticket->state == NGX_QUEUES_TICKET_NONE) {
-        ngx_queues_gate_enter(gated);
+        ngx_queues_gate_arrive(gated);
 
     } else if (ngx_queues_gate_is_paused(ticket->gate)) {
         ngx_queues_ticket_requeue(ticket);
@@ -283,7 +293,7 @@ ngx_queues_gate_reject(ngx_queues_gate_request_t *gated,
 }
 
 
-/* The ticket has changed, or the timeout or a backoff has ended. */
+/* The cache has missed, the ticket has changed, or a timer has ended. */
 
 static void
 ngx_queues_gate_event_handler(ngx_event_t *ev)
@@ -300,6 +310,11 @@ ngx_queues_gate_event_handler(ngx_event_t *ev)
 
     if (gated->request->post_action) {
         ngx_queues_gate_release(gated);
+
+    } else if (gated->missed) {
+        gated->missed = 0;
+        gated->request->header_only = gated->upstream.header_only;
+        ngx_queues_gate_enter(gated);
 
     } else if (gated->reconnecting) {
         gated->reconnecting = 0;
@@ -362,13 +377,17 @@ ngx_queues_gate_release(ngx_queues_gate_request_t *gated)
 {
     ngx_queues_gate_shared_t  *shared;
 
+    ngx_queues_net_event_cancel(&gated->ticket.event);
+    ngx_queues_gate_cache_unlock(gated);
+
+    gated->cache.update = NULL;
+
     if (!gated->uncounted) {
         return;
     }
 
     gated->uncounted = 0;
 
-    ngx_queues_net_event_cancel(&gated->ticket.event);
     ngx_queues_ticket_leave(&gated->ticket);
 
     if (gated->outcome == NGX_QUEUES_GATE_ABANDONED) {

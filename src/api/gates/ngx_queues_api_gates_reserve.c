@@ -14,6 +14,10 @@
 #define NGX_QUEUES_GATE_SHARE          12
 #define NGX_QUEUES_GATE_FURTHER_SHARE  11
 
+#define ngx_queues_gate_used_connections()                                    \
+    (ngx_cycle->connection_n - ngx_cycle->free_connection_n                   \
+     - ngx_cycle->reusable_connections_n)
+
 
 /* The kernel assigns the lowest free number, so all below it were in use. */
 
@@ -98,8 +102,7 @@ ngx_queues_gate_affords_wait(ngx_queues_gate_request_t *gated)
     const char  *shortage;
 
     files = ngx_queues_gate_used_files(gated->request);
-    busy = ngx_cycle->connection_n - ngx_cycle->free_connection_n
-           - ngx_cycle->reusable_connections_n;
+    busy = ngx_queues_gate_used_connections();
 
     shortage = ngx_queues_gate_shortage(busy, files,
                                         NGX_QUEUES_GATE_FURTHER_SHARE);
@@ -112,6 +115,16 @@ ngx_queues_gate_affords_wait(ngx_queues_gate_request_t *gated)
     }
 
     return ngx_queues_gate_affords(gated, shortage);
+}
+
+
+ngx_uint_t
+ngx_queues_gate_affords_lock_wait(ngx_http_request_t *r)
+{
+    return ngx_queues_gate_shortage(ngx_queues_gate_used_connections(),
+                                    ngx_queues_gate_used_files(r),
+                                    NGX_QUEUES_GATE_FURTHER_SHARE)
+           == NULL;
 }
 
 

@@ -303,11 +303,7 @@ ngx_queues_gate_finalize_upstream(ngx_http_request_t *r, ngx_int_t rc)
         && ngx_queues_gate_is_repeatable(gated)
         && ngx_queues_gate_may_reconnect(gated))
     {
-        gated->upstream.swallowing = 1;
-        gated->upstream.error_page = r->error_page;
-        gated->upstream.err_status = r->err_status;
-
-        r->error_page = 1;
+        ngx_queues_gate_expect_error(gated);
 
 #if (NGX_HTTP_CACHE)
         /* or "proxy_cache_valid any" would serve this error to the next try */
@@ -320,11 +316,35 @@ ngx_queues_gate_finalize_upstream(ngx_http_request_t *r, ngx_int_t rc)
 
 
 void
+ngx_queues_gate_start_upstream(ngx_queues_gate_request_t *gated)
+{
+    ngx_http_request_t *r = gated->request;
+    ngx_queues_gate_snapshots_t *snapshots = gated->upstream.snapshots;
+
+    if (ngx_queues_gate_has_cache(r)
+        && ngx_queues_gate_cache_prepare(gated) != NGX_OK)
+    {
+        ngx_queues_gate_respond(r, NGX_HTTP_INTERNAL_SERVER_ERROR);
+        return;
+    }
+
+    /* the upstream can end or redirect the request before it returns */
+
+    r->main->count++;
+
+    ngx_queues_gate_rewind(r, snapshots, &snapshots->after_handler);
+    ngx_http_upstream_init(r);
+    ngx_queues_gate_undo_rewind(r, snapshots, &snapshots->after_handler);
+
+    ngx_http_finalize_request(r, NGX_DONE);
+}
+
+
+void
 ngx_queues_gate_connect(ngx_queues_gate_request_t *gated)
 {
     ngx_http_request_t *r = gated->request;
     ngx_http_upstream_t *u = r->upstream;
-    ngx_queues_gate_snapshots_t *snapshots = gated->upstream.snapshots;
 
     /* $upstream_addr and its like show only the last round of tries */
 
@@ -340,16 +360,23 @@ ngx_queues_gate_connect(ngx_queues_gate_request_t *gated)
     u->finalize_request = ngx_queues_gate_finalize_upstream;
 
     ngx_queues_gate_unwatch_client(r);
+    ngx_queues_gate_start_upstream(gated);
+}
 
-    /* the upstream can end or redirect the request before it returns */
 
-    r->main->count++;
+void
+ngx_queues_gate_expect_error(ngx_queues_gate_request_t *gated)
+{
+    ngx_http_request_t *r = gated->request;
 
-    ngx_queues_gate_rewind(r, snapshots, &snapshots->after_handler);
-    ngx_http_upstream_init(r);
-    ngx_queues_gate_undo_rewind(r, snapshots, &snapshots->after_handler);
+    gated->upstream.swallowing = 1;
+    gated->upstream.error_page = r->error_page;
+    gated->upstream.err_status = r->err_status;
+    gated->upstream.keepalive = r->keepalive;
+    gated->upstream.content_type = r->headers_out.content_type;
+    gated->upstream.content_type_len = r->headers_out.content_type_len;
 
-    ngx_http_finalize_request(r, NGX_DONE);
+    r->error_page = 1;
 }
 
 
@@ -365,17 +392,26 @@ ngx_queues_gate_swallow(ngx_queues_gate_request_t *gated)
 
     r->error_page = gated->upstream.error_page;
     r->err_status = gated->upstream.err_status;
+    r->keepalive = gated->upstream.keepalive;
 
     r->headers_out.status = 0;
     r->headers_out.content_length_n = -1;
-    r->headers_out.content_type_len = 0;
-    ngx_str_null(&r->headers_out.content_type);
+    r->headers_out.content_type = gated->upstream.content_type;
+    r->headers_out.content_type_len = gated->upstream.content_type_len;
 
+    r->read_event_handler = ngx_http_block_reading;
     r->write_event_handler = ngx_http_request_empty_handler;
     r->header_only = 1;
     r->main->count++;
 
-    ngx_queues_gate_back_off(gated);
+    ngx_queues_gate_cache_close(r);
+
+    if (gated->missed) {
+        ngx_post_event(&gated->ticket.event, &ngx_posted_events);
+
+    } else {
+        ngx_queues_gate_back_off(gated);
+    }
 
     return NGX_DONE;
 }
@@ -399,12 +435,14 @@ ngx_queues_gate_header_filter(ngx_http_request_t *r)
     }
 
     ngx_queues_gate_stop_preparing(gated);
+    ngx_queues_gate_cache_follow_update(gated);
 
     /* only a response that the application is still sending keeps the slot */
 
-    if (gated->upstream.started == NULL
-        || gated->upstream.started->cleanup == NULL
-        || r->headers_out.status == NGX_HTTP_SWITCHING_PROTOCOLS)
+    if (gated->cache.update == NULL
+        && (gated->upstream.started == NULL
+            || gated->upstream.started->cleanup == NULL
+            || r->headers_out.status == NGX_HTTP_SWITCHING_PROTOCOLS))
     {
         ngx_queues_gate_release(gated);
     }
