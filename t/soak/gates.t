@@ -1,8 +1,10 @@
 #!/usr/bin/perl
 
-# A gate on two nodes leaks no slot and no memory, and repeats no POST, through
-# disconnects, reloads, killed workers, application outages and Redis failovers.
+# A gate on two nodes, with caches and redirects, leaks no slot, file or memory, and
+# repeats no POST, through disconnects, reloads, killed workers, application outages
+# and Redis failovers.
 # SOAK_GATE_ROUNDS (default: 1) repeats the faults, and lengthens the memory test.
+# SOAK_GATE_MODULE is a released module for the second node.
 
 use strict;
 use warnings;
@@ -27,12 +29,42 @@ my $MAX_GROWTH = 1024;  # KB per worker; its peak heap stays allocated, about 40
 
 my $traffic = GateTraffic->new;
 my $redis = NgxQueues::RedisSentinel->new;
-my $pass = 'queues_wait o/p/app timeout=2m group_id=$arg_group; proxy_ignore_client_abort on;'
-           . 'proxy_http_version 1.1; proxy_pass http://' . $traffic->address . ';';
+my $pass = 'proxy_pass http://' . $traffic->address . ';';
+my $http = <<'END';
+queues_gate o/p/other max_concurrency=1;
+proxy_cache_path %%DIR%%/cache keys_zone=cache:8m inactive=1d;
+proxy_cache_key $uri$arg_page;
+proxy_cache_methods POST;
+proxy_cache_lock_timeout 20ms;
+proxy_ignore_client_abort on;
+proxy_http_version 1.1;
+log_format cache $upstream_cache_status;
+access_log %%DIR%%/cache.log cache;
+END
 my $site = NgxQueues::Gates->new(gate => "max_concurrency=$LIMIT", nodes => 2, http2 => 1,
-    redis => $redis, log_level => 'notice', locations =>
-    "location /buffered { $pass } location /unbuffered { $pass proxy_request_buffering off; }");
+    redis => $redis, log_level => 'notice', http => "$http proxy_cache_background_update on;",
+    locations => <<"END");
+queues_wait o/p/app timeout=2m group_id=\$arg_group;
+location /buffered { $pass }
+location /unbuffered { $pass proxy_request_buffering off; }
+location /redirect { $pass }
+location /outside/off { $pass queues_wait off; }
+location /outside/other { $pass queues_wait o/p/other timeout=2m; }
+location /page/locked { $pass proxy_cache cache; proxy_cache_lock on; }
+location /page/stale { $pass proxy_cache cache; proxy_cache_use_stale updating; }
+END
 my @nodes = map { $site->node($_) } 0, 1;
+
+# It gets no background updates, because version 0.5.0 does not limit them.
+
+if ($ENV{SOAK_GATE_MODULE}) {
+    local $ENV{TEST_NGINX_BINARY} = $ENV{NGINX_BINARY};
+
+    $nodes[1]->quit;
+    $nodes[1]->configure(module => $ENV{SOAK_GATE_MODULE});
+    $site->configure(1, http => $http)->start;
+    $site->await_open;
+}
 
 sub count { my ($name) = @_; return $traffic->count($name) }
 sub logged { my ($pattern) = @_; return scalar map { $_->error_log =~ /$pattern/g } @nodes }
@@ -45,8 +77,20 @@ sub await_responses {
     return wait_with_progress { count('results') >= $enough } sub { count('results') }, 60;
 }
 
+sub open_files {
+    return grep { (readlink($_) // '') =~ m{/(?:cache|temp)/} }
+           map { glob "/proc/$_/fd/*" } map { $_->worker_pids } @nodes;
+}
+
+sub other_tickets {
+    my $gate = $nodes[0]->client->get("$NgxQueues::Gates::GATES/other")->{json};
+
+    return sum(@{ $gate->{counts} }{qw/running waiting/});
+}
+
 sub assert_no_slot_is_lost {
     $site->await_counts(0, 0, 'Redis has no ticket left');
+    ok(wait_for(sub { !other_tickets() }, 20), 'nor of the second gate');
 
     for my $name (qw/running_requests waiting_requests/) {
         ok(wait_for(sub { !grep { $site->metric($name, $_) } 0, 1 }), "no $name on the nodes");
@@ -84,6 +128,7 @@ sub under_load {
         is_deeply([grep { !/^(?:$statuses)\z/ } keys %counts], [],
                   join ', ', map { "$_: $counts{$_}" } sort keys %counts);
         assert_no_slot_is_lost();
+        ok(wait_for(sub { !open_files() }), 'no cached page or body is still open');
     };
 }
 
@@ -173,8 +218,13 @@ my %arrivals;
 
 $arrivals{ s/ .*//r }++ for $traffic->lines('orders');
 is_deeply([grep { $arrivals{$_} > 1 } keys %arrivals], [], 'no POST arrived twice');
-is_deeply([grep { !$arrivals{$_} } map { /(.*) 200\z/ } $traffic->lines('results')], [],
-          'each 200 came from the application');
+is_deeply([grep { !$arrivals{$_} && !/^page/ } map { /(.*) 200\z/ } $traffic->lines('results')], [],
+          'each 200 came from the application or a cache');
+
+my %lookups;
+
+$lookups{$_}++ for split ' ', slurp($nodes[0]->dir . '/cache.log');
+ok($lookups{$_}, "cache status $_: " . ($lookups{$_} // 0)) for qw/HIT MISS EXPIRED STALE UPDATING/;
 cmp_ok(sum(map { $site->metric('requests_total', $_, ',outcome="abandoned"') } 0, 1), '>', 0,
        'some clients left while they waited');
 

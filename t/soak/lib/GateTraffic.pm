@@ -71,6 +71,21 @@ sub in_child {
     return POSIX::_exit(0);
 }
 
+# A redirect leads back to the gate, either directly or through /outside.
+# Most pages are already expired. Their headers have one length, or nginx itself can
+# log "too long header" while another worker replaces a page.
+
+sub respond {
+    my ($request) = @_;
+
+    my ($path, $id) = $request->{input} =~ m{^\w+ /(\w+)\S*?id=([\w-]+)};
+    my $target = $path eq 'outside' ? '/buffered' : (qw{/buffered /outside/off /outside/other})[rand 3];
+    my $header = $path =~ /redirect|outside/ ? "X-Accel-Redirect: $target?id=$id-next"
+        : 'X-Accel-Expires: ' . (rand() < 0.8 ? '@1' : '01');
+
+    return syswrite $request->{socket}, "HTTP/1.0 200 OK\r\n$header\r\nContent-Length: 2\r\n\r\nok";
+}
+
 sub serve {
     my ($self) = @_;
 
@@ -99,16 +114,18 @@ sub serve {
                 delete $reading{$socket};
 
             } elsif (my ($id) = $request->{input} =~ $COMPLETE) {
+                if ($request->{input} =~ m{^GET /outside/}) {
+                    respond(delete $reading{$socket});
+                    next;
+                }
+
                 $request->{due} = time() + rand $WORK;
                 $working{$socket} = delete $reading{$socket};
                 $self->append(orders => "$id " . keys %working);
             }
         }
 
-        for my $key (grep { $working{$_}{due} <= time } keys %working) {
-            syswrite delete($working{$key})->{socket},
-                "HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nok";
-        }
+        respond(delete $working{$_}) for grep { $working{$_}{due} <= time } keys %working;
     }
 
     return;
@@ -140,7 +157,11 @@ sub request {
     my $leaves = rand() < 0.5;
     my $is_cut = $leaves && rand() < 0.3;
     my $is_http2 = $leaves && rand() < 0.4;
-    my $uri = (qw{/buffered /unbuffered})[rand 2] . "?id=$id&group=" . int rand 50;
+    my $path = (qw{/buffered /unbuffered /redirect /page/locked /page/stale})[rand 5];
+
+    $id = "page-$id" if $path =~ /page/;
+
+    my $uri = "$path?id=$id&group=" . int(rand 50) . '&page=' . int(time + rand 3);
     my $body = 'x' x (rand() < 0.2 ? 12_000 : 10) . 'END';
     my $text = $is_http2 ? http2_request($uri, $body)
         : "POST $uri HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
