@@ -21,6 +21,8 @@ my @invalid = (
     [ 'queues_gate o/p/a;', '', 'the gate is duplicate' ],
     (map { [ '', "queues_wait o/p/a $_;", qq(invalid "$_") ] } qw/timeout=0 timeout=61m/),
     [ '', 'queues_wait o/p/a bypass=$missing;', 'unknown "missing" variable' ],
+    (map { [ '', "queues_wait o/p/a busy_timeout=$_;", qq(invalid "busy_timeout=$_") ] } qw/0 soon/),
+    [ '', 'queues_wait o/p/a busy_timeout=31s;', '"busy_timeout=" above its "timeout=" of 30000ms' ],
     [ '', 'queues_wait app;', 'write ORGANIZATION/PROJECT/GATE' ],
     [ '', 'queues_wait o/p/b;', 'unknown gate: add "queues_gate o/p/b;"' ],
     [ '', 'queues_wait off timeout=1s;', '"off" takes no parameters' ],
@@ -58,7 +60,7 @@ __DATA__
 queues_gate o/p/a max_waiting=10000 max_concurrency=10000 max_concurrency_per_group=10000;
 $TEST_NGINX_QUEUES
 --- config
-location / { queues_wait o/p/a timeout=1h; return 204; }
+location / { queues_wait o/p/a timeout=1h busy_timeout=1h; return 204; }
 --- request
 GET /
 --- error_code: 204

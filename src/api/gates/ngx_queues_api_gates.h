@@ -16,6 +16,7 @@ struct ngx_queues_wait_conf_s {
     ngx_str_t                     path;
     ngx_queues_gate_t            *gate;         /* NULL for "off" */
     ngx_msec_t                    timeout;
+    ngx_msec_t                    busy_timeout; /* or 0 */
     ngx_http_complex_value_t     *group;        /* or NULL */
     ngx_http_complex_value_t     *bypass;       /* or NULL */
 
@@ -170,8 +171,8 @@ ngx_uint_t ngx_queues_gate_affords_lock_wait(ngx_http_request_t *r);
 
 /* _traffic.c */
 
-/* Why a request with this outcome got no slot. */
-const char *ngx_queues_gate_rejection(ngx_queues_gate_t *gate,
+/* Logs why a request with this outcome got no slot. */
+void ngx_queues_gate_log_rejection(ngx_queues_gate_request_t *gated,
     ngx_queues_gate_outcome_e outcome);
 
 void ngx_queues_gate_count_traffic(ngx_queues_gate_request_t *gated);

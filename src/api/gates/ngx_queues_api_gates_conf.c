@@ -54,6 +54,9 @@ static const ngx_queues_param_t  ngx_queues_wait_params[] = {
     { "timeout", ngx_queues_param_msec,
       ngx_queues_param_field(ngx_queues_wait_conf_t, timeout),
       .min = 1, .max = NGX_QUEUES_GATE_TIMEOUT_MAX },
+    { "busy_timeout", ngx_queues_param_msec,
+      ngx_queues_param_field(ngx_queues_wait_conf_t, busy_timeout),
+      .min = 1, .max = NGX_QUEUES_GATE_TIMEOUT_MAX },
     { "group_id", ngx_queues_param_complex,
       ngx_queues_param_field(ngx_queues_wait_conf_t, group) },
     { "bypass", ngx_queues_param_complex,
@@ -212,6 +215,13 @@ ngx_queues_api_gates_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                           "\"queues_wait %V\" names an unknown gate: add "
                           "\"queues_gate %V;\" to \"http\"",
                           &wait->path, &wait->path);
+        }
+
+        if (wait->busy_timeout > wait->timeout) {
+            return ngx_queues_conf_error(cf,
+                          "\"queues_wait %V\" has a \"busy_timeout=\" above "
+                          "its \"timeout=\" of %Mms: lower it, or raise "
+                          "\"timeout=\"", &wait->path, wait->timeout);
         }
 
         ngx_queues_gate_check_wait(cf, wait);

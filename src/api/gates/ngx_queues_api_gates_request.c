@@ -11,6 +11,10 @@
 #define ngx_queues_gate_time_left(gated)                                      \
     ((ngx_msec_int_t) ((gated)->deadline - ngx_current_msec))
 
+#define ngx_queues_gate_wait_left(gated)                                      \
+    ngx_queues_ticket_time_left(&(gated)->ticket, (gated)->deadline,          \
+                                (gated)->conf->busy_timeout)
+
 
 static void ngx_queues_gate_event_handler(ngx_event_t *ev);
 
@@ -160,6 +164,7 @@ ngx_queues_gate_wait(ngx_queues_gate_request_t *gated, ngx_msec_int_t delay)
     if (gated->ticket.has_place
         && ngx_queues_gate_watch_client(gated->request) != NGX_OK)
     {
+        gated->deadline = ngx_current_msec - gated->ticket.stalled;
         delay = 0;
     }
 
@@ -282,13 +287,7 @@ static void
 ngx_queues_gate_reject(ngx_queues_gate_request_t *gated,
     ngx_queues_gate_outcome_e outcome)
 {
-    ngx_http_request_t *r = gated->request;
-    ngx_queues_gate_t *gate = gated->ticket.gate;
-
-    ngx_log_error(NGX_LOG_WARN, r->connection->log, 0,
-                  "gate \"%V\" rejected the request: %s", &gate->path,
-                  ngx_queues_gate_rejection(gate, outcome));
-
+    ngx_queues_gate_log_rejection(gated, outcome);
     ngx_queues_gate_fail(gated, outcome);
 }
 
@@ -301,9 +300,9 @@ ngx_queues_gate_event_handler(ngx_event_t *ev)
     ngx_queues_gate_request_t *gated = ev->data;
     ngx_connection_t *c = gated->request->connection;
 
-    ngx_uint_t  has_time;
+    ngx_uint_t  has_changed;
 
-    has_time = ev->timer_set;
+    has_changed = ev->timer_set;
 
     ngx_queues_net_event_cancel(ev);
     ngx_http_set_log_request(c->log, gated->request);
@@ -326,11 +325,11 @@ ngx_queues_gate_event_handler(ngx_event_t *ev)
     } else if (gated->ticket.state == NGX_QUEUES_TICKET_NONE) {
         ngx_queues_gate_reject(gated, gated->ticket.outcome);
 
-    } else if (!has_time) {
+    } else if (ngx_queues_gate_wait_left(gated) <= 0) {
         ngx_queues_gate_reject(gated, NGX_QUEUES_GATE_TIMEOUT);
 
-    } else if (ngx_queues_gate_affords_wait(gated)) {
-        ngx_queues_gate_wait(gated, ngx_queues_gate_time_left(gated));
+    } else if (!has_changed || ngx_queues_gate_affords_wait(gated)) {
+        ngx_queues_gate_wait(gated, ngx_queues_gate_wait_left(gated));
 
     } else {
         gated->lacks_resources = 1;
@@ -344,6 +343,8 @@ ngx_queues_gate_event_handler(ngx_event_t *ev)
 ngx_uint_t
 ngx_queues_gate_may_reconnect(ngx_queues_gate_request_t *gated)
 {
+    ngx_queues_gate_connect_failed(gated->ticket.gate);
+
     /* a shortage ends only requests that have not begun to reconnect */
 
     if (ngx_queues_gate_time_left(gated) > 0
