@@ -67,7 +67,14 @@ sub check {
 
     if ($case->{offline}) {
         $site->redis->kill;
+
+        # An idle worker notices the outage at its first request.
+
+        my $first = $site->start('/first');
+
         wait_for { $site->offline_workers };
+        $first->close;
+        $site->logged('/first');
     }
 
     my @pending = flood($site, $case);
