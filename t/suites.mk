@@ -32,7 +32,7 @@ SLOW_TESTS := $(call tests,soak/* packages/* redis/registry queues/maintenance \
     engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory \
     enqueue/outage docs/run_topologies redis/slow_link push/unserved \
     redis/fencing* redis/cluster_fencing redis/replicas_all \
-    cli/triage cli/doctor_nodes cli/retries gates/failover gates/nodes gates/redis \
+    cli/triage cli/doctor_nodes cli/retries gates/failover gates/nodes gates/redis gates/idle \
     pubsub/push_rejected push/breaker enqueue/declared_failures \
     redis/loss_history redis/background_errors config/slow_reload \
     redis/wrong_server push/distant_messages)

@@ -61,7 +61,10 @@ ngx_queues_api_metrics_gate_problems(ngx_queues_conf_main_t *qmcf,
             .waiting = ngx_queues_gate_totals(gate).waiting,
             .max_waiting = gate->known.settings.max_waiting,
             .paused_until = ngx_queues_gate_is_paused(gate)
-                            ? gate->known.settings.paused_until : 0
+                            ? gate->known.settings.paused_until : 0,
+            .unreachable_until = gate->known.unreachable_until
+                                 > ngx_queues_gate_time(gate, ngx_current_msec)
+                                 ? gate->known.unreachable_until : 0
         };
 
         ngx_queues_api_gate_problems(qmcf, &ngx_queues_gate_project(gate),

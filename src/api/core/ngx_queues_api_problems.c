@@ -67,8 +67,15 @@ static const ngx_queues_store_problem_t  ngx_queues_problem_admission =
     ngx_queues_problem("requests_rejected", "Requests are rejected", ERROR,
         FIRST, "got no slot",
         "Check the application. If it can take more requests, raise the "
-        "gate's limits.");
+        "gate's limits. If clients give up, set a \"busy_timeout=\" below "
+        "their timeout.");
 
+
+static const ngx_queues_store_problem_t  ngx_queues_problem_unreachable =
+    ngx_queues_problem("application_failing", "Application is failing", ERROR,
+        FIRST, "Requests have been reconnecting to the application for at "
+        "least 10 seconds.", "Start the application, and check nginx's error "
+        "log.");
 
 static const ngx_queues_store_problem_t  ngx_queues_problem_gate_full =
     ngx_queues_problem("full", "Full", ERROR, LAST,
@@ -235,6 +242,9 @@ ngx_queues_api_gate_problems(ngx_queues_conf_main_t *qmcf, ngx_str_t *project,
     {
         ngx_queues_api_problem_add_traffic(problems,
                                     &ngx_queues_problem_application, &traffic);
+
+    } else if (gate->unreachable_until) {
+        ngx_queues_api_problem_add(problems, &ngx_queues_problem_unreachable);
     }
 
     key.kind = NGX_QUEUES_TRAFFIC_GATE;
