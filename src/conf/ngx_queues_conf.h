@@ -191,7 +191,7 @@ typedef struct {
     ngx_queues_conf_metrics_t      *metrics;
     ngx_queues_conf_dashboard_t    *dashboard;
     void                           *enqueue;       /* of src/api/enqueue */
-    struct ngx_queues_wait_conf_s  *wait;          /* NULL: no gate */
+    struct ngx_queues_wait_conf_s  *wait;          /* or NULL */
     ngx_flag_t                      keyless;       /* verify= replaces auth */
     const ngx_queues_conf_api_t    *serves[NGX_QUEUES_CONF_APIS_MAX + 1];
                                                    /* what locations of this
