@@ -9,7 +9,7 @@
 -- adopted", and a field for each token, with these times:
 --
 -- joined     Its first call, or the first after Redis had lost some; 0 if it was excused
--- called     Its last call
+-- called     Its last call, or when it was first excused
 -- issued     The last stamp that it was given
 -- written    The last stamp that it has synced, or 0
 -- advanced   When it reported that
@@ -164,17 +164,24 @@ local function count_unseen(state, own, adopts)
 end
 
 
+local function is_excused(node)
+    return node and node.joined == 0 and node.retired == 0
+end
+
+
 -- Without message files there is nothing to protect, so an unknown write is recorded as a
--- stopped node's.  This happens once: a token that advances again is another deployment's.
+-- stopped node's.  A token that advances for longer than a mount caches it is another
+-- deployment's.
 local function excuse(state, token)
     local node = state.nodes[token]
+    local since = is_excused(node) and node.called or state.now
 
-    if node and (node.joined == 0 or node.retired > 0) then
+    if node and node.retired > 0 or state.now - since > UNSHARED then
         return false
     end
 
     node = parse('')
-    node.called, node.issued = state.now, state.stamps[token]
+    node.called, node.issued = since, state.stamps[token]
     state.nodes[token], state.adopted = node, state.now
     write(state.key, token, node)
 
@@ -183,14 +190,16 @@ end
 
 
 -- A file that is only a little ahead can come from a failover.  It is accepted once it
--- has stopped.
+-- has stopped.  An excused token never called this Redis, so no failover explains its lead.
 local function count_foreign(state, adopts, is_empty)
     for token, stamp in pairs(state.stamps) do
-        local lead = stamp - (state.nodes[token] and state.nodes[token].issued or 0)
+        local node = state.nodes[token]
+        local lead = stamp - (node and node.issued or 0)
+        local is_unknown = lead > (is_excused(node) and 0 or CACHED)
 
-        if lead > CACHED and adopts then
+        if is_unknown and adopts then
             drop(state, token)
-        elseif lead > CACHED then
+        elseif is_unknown then
             if not (is_empty and excuse(state, token)) then
                 state.foreign = state.foreign + 1
             end

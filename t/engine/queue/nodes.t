@@ -216,6 +216,29 @@ scenario 'two deployments in a directory without message files' => sub {
     is(run(5, @nodes), 'foreign, foreign', 'both report it');
 };
 
+scenario 'another deployment writes its first message files, and stops' => sub {
+    my ($directory) = @_;
+    my ($node, $other) = map { node($directory, is_empty => 1, database => $_) } 0, 1;
+
+    run(10, $other, $node);
+    $_->{is_empty} = 0 for $node, $other;
+    run(10, $other, $node);
+    is(ever_removes(700, $node), 0, 'its files stay');
+    is(run(5, $node), 'foreign', 'and it is reported');
+};
+
+scenario 'a mount shows the last write of an excused token late' => sub {
+    my ($directory) = @_;
+    my ($node, $former) = map { node($directory, is_empty => 1, database => $_) } 0, 1;
+
+    run(5, $former);
+    run(55, $node);
+    $directory->{ $former->{token} } += 5000;
+    is(run(5, $node), 'waits', 'that is no finding');
+    $node->{is_empty} = 0;
+    is(run(130, $node), 'removes', 'nor when files arrive later');
+};
+
 scenario 'a failover that loses 30 s' => sub {
     my ($directory) = @_;
     my @nodes = map { node($directory) } 1, 2;
