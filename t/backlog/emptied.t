@@ -5,22 +5,31 @@
 use strict;
 use warnings;
 
+use File::Basename 'dirname';
 use File::Path 'make_path';
 use Test::More;
 
 use NgxQueues::Backlog qw/backlog_findings tokens/;
 use NgxQueues::Cli;
 use NgxQueues::PackedQueue;
-use NgxQueues::Process 'temp_dir';
+use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Stored 'files';
 use NgxQueues::Wait;
 
 my $dir = temp_dir() . '/backlog';
-my $redis = NgxQueues::RedisServer->new(clock => 1);
-my $server = NgxQueues::Server->new(redis => $redis,
+my $redis = NgxQueues::RedisServer->new(clock => 1, port_only => 1);
+my $server = NgxQueues::Server->new(redis => $redis, start => 0,
     http => "queues_backlog_path $dir min_free=0 keep=0; queues_backlog * disk after=0;");
+
+# Permissions do not apply to root.
+
+my $conf = $server->dir . '/nginx.conf';
+
+spurt($conf, slurp($conf) =~ s/^user root;/user daemon;/mr);
+chmod oct 755, dirname($dir);
+$server->start;
 
 # Returns when the node has recorded all token files, or reports that it cannot.
 
@@ -40,7 +49,7 @@ sub restart_empty {
 
 # More projects than one step of a survey visits.
 
-make_path(map { "$dir/o/drained-$_" } 1 .. 60);
+make_path(map { "$dir/drained/p$_" } 1 .. 60);
 wait_for { grep { $_ } values %{ { tokens($dir) } } } 30;
 
 restart_empty();
@@ -60,6 +69,15 @@ ok((wait_for {
 NgxQueues::PackedQueue->new($server, $dir)->add('b1');
 restart_empty();
 like(backlog_findings($server), qr/backlog_foreign/, 'a message file keeps the finding');
+
+my @organizations = grep { -d && !/[.]d\z/ } glob "$dir/*";
+
+$server->quit;
+chmod 0, @organizations;
+$server->start;
+restart_empty();
+like(backlog_findings($server), qr/backlog_foreign/, 'also if the workers may not list it');
+chmod oct 700, @organizations;
 
 $server->finish(allow => [qr/data loss/]);
 

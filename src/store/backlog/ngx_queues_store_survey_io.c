@@ -36,6 +36,7 @@ typedef struct {
     ngx_fd_t                    directory;
     ngx_queues_survey_batch_t  *batch;
     ngx_uint_t                  visits;
+    ngx_uint_t                  was_denied;   /* access to some directory */
 } ngx_queues_survey_walk_t;
 
 
@@ -206,6 +207,8 @@ ngx_queues_survey_select(ngx_queues_survey_walk_t *walk,
     dir = ngx_queues_survey_open(walk->directory, position, level, NULL);
 
     if (dir == NULL) {
+        walk->was_denied |= (ngx_errno == NGX_EACCES);
+
         return ngx_queues_survey_is_absent(ngx_errno) || ngx_errno == NGX_EACCES
                ? NGX_OK : ngx_queues_files_io_error(walk->task);
     }
@@ -345,7 +348,7 @@ ngx_queues_survey_is_empty(ngx_queues_files_task_t *task, ngx_fd_t directory)
 
     ngx_free(walk.batch);
 
-    return rc == NGX_DECLINED;
+    return rc == NGX_DECLINED && !walk.was_denied;
 }
 
 

@@ -36,7 +36,7 @@ ngx_queues_survey_batch_t *ngx_queues_survey_single(
  */
 void ngx_queues_survey_list(ngx_queues_files_task_t *task, ngx_fd_t directory);
 
-/* Whether the directory has no folder.  The task can have any state. */
+/* Whether the directory certainly has no folder.  Ignores the task's state. */
 ngx_uint_t ngx_queues_survey_is_empty(ngx_queues_files_task_t *task,
     ngx_fd_t directory);
 
