@@ -108,9 +108,11 @@ ngx_queues_auth_keys_load(ngx_conf_t *cf, ngx_str_t *file,
 
         key[i].principal.grants = &key[i].grant;
 
-        id = 31 * id + ngx_queues_shared_id(&key[i].id);
-        id = 31 * id + ngx_queues_shared_id(&key[i].grant.permissions);
-        id = 31 * id + ngx_queues_shared_id(&key[i].grant.resources);
+        /* without the key's hash, against which Redis could test guesses */
+
+        id += ngx_queues_shared_id(&key[i].principal.name)
+              ^ (3 * ngx_queues_shared_id(&key[i].grant.permissions))
+              ^ (5 * ngx_queues_shared_id(&key[i].grant.resources));
     }
 
     return ngx_queues_conf_share(cf, keys->format->directive, id) == NGX_OK

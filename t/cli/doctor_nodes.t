@@ -122,6 +122,12 @@ subtest 'backlog directories' => sub {
     is(compare("$one $disk", $one), '0, 0', 'a node that only reads the same one');
 };
 
+subtest 'nothing that is derived from an API key reaches Redis' => sub {
+    write_file($nodes[$_], 'keys', $keys . sha256_hex("key $_") . " app * *\n") for 0, 1;
+    compare();
+    is(problems($first), '', 'keys with one principal and grant look the same');
+};
+
 subtest 'other settings' => sub {
     system("openssl genrsa -out $dir/$_ 2048 2>/dev/null") for qw/a b/;
 
