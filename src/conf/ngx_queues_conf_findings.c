@@ -5,6 +5,14 @@
 
 /* t/redis/findings.t compares this table with the docs and the alert rules */
 
+const ngx_uint_t  ngx_queues_check_log_levels[] = {
+    [NGX_QUEUES_LEVEL_ERROR] = NGX_LOG_ERR,
+    [NGX_QUEUES_LEVEL_WARN] = NGX_LOG_WARN,
+    [NGX_QUEUES_LEVEL_NOTE] = NGX_LOG_NOTICE,
+    [NGX_QUEUES_LEVEL_UNKNOWN] = NGX_LOG_INFO
+};
+
+
 const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
 
     [NGX_QUEUES_CHECK_UNAVAILABLE] = {
@@ -108,13 +116,6 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "the last second of sends",
         "move the AOF to a faster disk, or reduce other I/O" },
 
-    [NGX_QUEUES_CHECK_QUEUE_FULL] = {
-        ngx_string("queue_full"), NGX_QUEUES_LEVEL_WARN,
-        "this node keeps rejecting sends, because a queue of the project has "
-        "reached its maxBacklog",
-        "find it with \"queuectl queues list\", and drain it or raise its "
-        "limit; if that is intended, add \"queues_redis_accept queue_full;\"" },
-
     [NGX_QUEUES_CHECK_SECRET_MISMATCH] = {
         ngx_string("secret_mismatch"), NGX_QUEUES_LEVEL_WARN,
         "one node signs with a secret that the other lacks, so acks through "
@@ -122,13 +123,6 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "give every node one file with all of their secrets, and reload nginx; "
         "for separate sites on one Redis, add \"queues_redis_accept "
         "secret_mismatch;\"" },
-
-    [NGX_QUEUES_CHECK_CONFIG_MISMATCH] = {
-        ngx_string("config_mismatch"), NGX_QUEUES_LEVEL_WARN,
-        "the outcome of a request can depend on the node that handles it",
-        "give every node the same directives and key files, and reload nginx; "
-        "if the difference is intended, add \"queues_redis_accept "
-        "config_mismatch;\"" },
 
     [NGX_QUEUES_CHECK_BACKLOG_FULL] = {
         ngx_string("backlog_full"), NGX_QUEUES_LEVEL_WARN,
@@ -326,6 +320,20 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "removing a parameter does not reset its setting",
         "give all nodes the same directive and end each setting as described, "
         "or restore the parameter to keep it" },
+
+    [NGX_QUEUES_CHECK_QUEUE_FULL] = {
+        ngx_string("queue_full"), NGX_QUEUES_LEVEL_NOTE,
+        "this node keeps rejecting sends, because a queue of the project has "
+        "reached its maxBacklog",
+        "find it with \"queuectl queues list\", and drain it or raise its "
+        "limit; if that is intended, add \"queues_redis_accept queue_full;\"" },
+
+    [NGX_QUEUES_CHECK_CONFIG_MISMATCH] = {
+        ngx_string("config_mismatch"), NGX_QUEUES_LEVEL_NOTE,
+        "the outcome of a request can depend on the node that handles it",
+        "give every node the same directives and key files, and reload nginx; "
+        "if the difference is intended, add \"queues_redis_accept "
+        "config_mismatch;\"" },
 
     [NGX_QUEUES_CHECK_SHARED_CACHE] = {
         ngx_string("shared_cache"), NGX_QUEUES_LEVEL_NOTE,

@@ -29,9 +29,7 @@ typedef enum {
     NGX_QUEUES_CHECK_DISK_ERROR,
     NGX_QUEUES_CHECK_SLOW_DISK,
 
-    NGX_QUEUES_CHECK_QUEUE_FULL,
     NGX_QUEUES_CHECK_SECRET_MISMATCH,
-    NGX_QUEUES_CHECK_CONFIG_MISMATCH,
     NGX_QUEUES_CHECK_BACKLOG_FULL,
     NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN,
     NGX_QUEUES_CHECK_SCHEDULE_IGNORED,
@@ -62,6 +60,8 @@ typedef enum {
     NGX_QUEUES_CHECK_NO_NOTIFICATIONS,
     NGX_QUEUES_CHECK_REMOVED_PARAMETER,
 
+    NGX_QUEUES_CHECK_QUEUE_FULL,
+    NGX_QUEUES_CHECK_CONFIG_MISMATCH,
     NGX_QUEUES_CHECK_SHARED_CACHE,
     NGX_QUEUES_CHECK_PARTIAL_WAIT,
     NGX_QUEUES_CHECK_MIN_REPLICAS,
@@ -131,6 +131,7 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 extern const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS];
+extern const ngx_uint_t          ngx_queues_check_log_levels[];
 
 char *ngx_queues_conf_set_redis_accept(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);

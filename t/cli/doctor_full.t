@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
-# queuectl doctor fails for as long as a limit makes an inbox reject webhooks.
+# queuectl doctor names the limit that makes an inbox reject webhooks. It passes at a
+# maxBacklog, which is a queue's intended backpressure.
 
 use strict;
 use warnings;
@@ -8,7 +9,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Cli;
-use NgxQueues::Findings 'risks';
+use NgxQueues::Findings qw/problems risks/;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -44,8 +45,10 @@ for my $case ([ project => ' (memory=1048576)', qr/limit\s+is\s+1048576/ ],
     wait_for { 10 == grep { is_rejected($limit, 50_000) } 1 .. 10 };
 
     my $doctor = $cli->run('doctor');
+    my $verdict = $limit eq 'queue' ? '0 note' : '1 error';
 
-    like("$doctor->{status} $doctor->{out}", qr{\A1 \w+: ${limit}_full\n  "o/$limit"\Q$detail\E:},
+    like("$doctor->{status} $doctor->{out}",
+         qr{\A$verdict: ${limit}_full\n  "o/$limit"\Q$detail\E:},
          "$limit: doctor names the limit");
     like($cli->run(qw/queues get inbox/)->{out}, $problem, 'and so does the queue');
     is(risks($server)->{"${limit}_full"}, 1, 'the metric');
@@ -53,7 +56,7 @@ for my $case ([ project => ' (memory=1048576)', qr/limit\s+is\s+1048576/ ],
     $client->post("/v1/organizations/o/projects/$limit/queues/inbox/purge", {});
     wait_for { !is_rejected($limit, 1) };
     is_rejected($limit, 1) for 1 .. 10;
-    is($cli->run('doctor')->{status}, 0, 'successful sends end the finding');
+    is(problems($server), '', 'successful sends end the finding');
 }
 
 $server->finish;

@@ -59,7 +59,7 @@ sub doctors {
         };
     }
 
-    return join ', ', map { join ' ', $_->{status}, $_->{out} =~ /^(?:error|warn): (\w+)/mg }
+    return join ', ', map { join ' ', $_->{status}, $_->{out} =~ /^(?:error|warn|note): (\w+)/mg }
                       map { NgxQueues::Cli->new(server => $_)->run('doctor') } @nodes;
 }
 
@@ -143,7 +143,8 @@ subtest 'other settings' => sub {
     write_file($second, 'keys', $keys . sha256_hex('more') . " more * *\n");
     is(compare($base, $oidc->('b') . 'queues_queue o/p/q delay=2s max_backlog=5;
                                       queues_history off; queues_project_limit * memory=9m;'),
-       '1 config_mismatch, 1 config_mismatch', 'differences fail');
+       '0 config_mismatch, 0 config_mismatch', 'differences can be intended, so they pass');
+    like($first->error_log, qr/\[notice\].*config_mismatch/, 'and are logged as a notice');
     is_deeply([ sort map { $_->{message} =~ /"queues_([^"]+)" differs/g } findings($first) ],
               [ qw/api_keys history oidc_key project_limit/, 'queue o/p/q' ], 'each is named');
 };

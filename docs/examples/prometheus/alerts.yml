@@ -225,7 +225,7 @@ groups:
 
       # Every other check, except the notes and those with a rule of their own.
       - alert: QueuesRedisRisk
-        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|redis_full|project_full|data_loss|declaration_failing|backlog_path|backlog_unshared|backlog_foreign|backlog_loss|backlog_full|backlog_forgotten|disk_error|eviction|shared_cache|partial_wait|min_replicas|low_quorum"} == 1
+        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|redis_full|project_full|data_loss|declaration_failing|backlog_path|backlog_unshared|backlog_foreign|backlog_loss|backlog_full|backlog_forgotten|disk_error|eviction|queue_full|config_mismatch|shared_cache|partial_wait|min_replicas|low_quorum"} == 1
         for: 2m
         labels:
           severity: warning

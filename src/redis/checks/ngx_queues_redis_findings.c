@@ -35,13 +35,6 @@ ngx_queues_redis_finding_log(ngx_queues_redis_shard_t *shard,
     ngx_str_t   message;
     ngx_uint_t  level;
 
-    static const ngx_uint_t  levels[] = {
-        [NGX_QUEUES_LEVEL_ERROR] = NGX_LOG_ERR,
-        [NGX_QUEUES_LEVEL_WARN] = NGX_LOG_WARN,
-        [NGX_QUEUES_LEVEL_NOTE] = NGX_LOG_NOTICE,
-        [NGX_QUEUES_LEVEL_UNKNOWN] = NGX_LOG_INFO
-    };
-
     /* all workers inspect the same servers, so one logs for the node */
 
     if (ngx_worker != 0
@@ -50,7 +43,7 @@ ngx_queues_redis_finding_log(ngx_queues_redis_shard_t *shard,
         return;
     }
 
-    level = levels[ngx_queues_checks[check].level];
+    level = ngx_queues_check_log_levels[ngx_queues_checks[check].level];
     message = ngx_queues_redis_finding_message(buf, check,
                                                shard->inspect->evidence[check]);
 

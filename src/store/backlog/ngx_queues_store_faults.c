@@ -88,8 +88,7 @@ ngx_queues_fault_raise(ngx_queues_stat_fault_e which, uint32_t subject,
         && !ngx_queues_check_accepted(&qmcf->redis, index))
     {
         check = &ngx_queues_checks[index];
-        level = check->level == NGX_QUEUES_LEVEL_ERROR ? NGX_LOG_ERR
-                                                       : NGX_LOG_WARN;
+        level = ngx_queues_check_log_levels[check->level];
 
         ngx_log_error(level, ngx_cycle->log, 0, "%s: %s; %s (check \"%V\")",
                       text, check->message, check->fix, &check->name);
