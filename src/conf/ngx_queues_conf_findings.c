@@ -3,8 +3,6 @@
 #include "ngx_queues_conf_findings.h"
 
 
-/* t/redis/findings.t compares this table with the docs and the alert rules */
-
 const ngx_uint_t  ngx_queues_check_log_levels[] = {
     [NGX_QUEUES_LEVEL_ERROR] = NGX_LOG_ERR,
     [NGX_QUEUES_LEVEL_WARN] = NGX_LOG_WARN,
@@ -12,6 +10,8 @@ const ngx_uint_t  ngx_queues_check_log_levels[] = {
     [NGX_QUEUES_LEVEL_UNKNOWN] = NGX_LOG_INFO
 };
 
+
+/* t/redis/findings.t compares this table with the docs and the alert rules */
 
 const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
 
