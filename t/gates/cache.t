@@ -41,6 +41,7 @@ location /stale {
     proxy_cache_use_stale updating;
     proxy_cache_background_update on;
     proxy_pass http://APP;
+    location /stale/ignore { proxy_ignore_client_abort on; proxy_pass http://APP; }
     location /stale/threads { aio threads; proxy_pass http://APP; }
 }
 END
@@ -233,6 +234,38 @@ subtest 'a slow reader does not keep the slot of its update' => sub {
         $reader->close;
         $site->logged("/stale/$ending?slow");
     }
+};
+
+subtest 'with proxy_ignore_client_abort, an update outlasts its client' => sub {
+    my $uri = '/stale/ignore';
+    my %page = (headers => $EXPIRED, body => 'x' x 10_000_000);
+
+    fetch($uri, %page);
+
+    my $reader = $site->start("$uri?stays");
+    my $update = $app->take;
+
+    is(length response($reader)->{body}, 10_000_000, 'the stale page does not wait for the update');
+    $app->respond($update, %page);
+    like($site->logged("$uri?stays"), qr/^200 passed /, 'the request ends with the update');
+
+    $reader = $site->start("$uri?late");
+    $app->serve(%page);
+    $site->await_counts(0, 0, 'an update can also end first');
+    is(length response($reader)->{body}, 10_000_000, 'and the page continues');
+
+    $reader = $node->client(rcvbuf => 4096)->start(GET => "$uri?leaves");
+    $update = $app->take;
+    $reader->close;
+
+    my $next = $site->start('/after/update');
+
+    $site->await_counts(1, 1, 'the update keeps the slot of a client that has left');
+    $app->respond($update, body => 'new');
+    $app->serve;
+    response($next);
+    like($site->logged("$uri?leaves"), qr/^200 passed /, 'then the request ends');
+    is(response($site->start($uri))->{headers}{'x-cache'}, 'HIT', 'and the page is updated');
 };
 
 subtest 'reconnects for an expired page leave no file open' => sub {

@@ -80,6 +80,8 @@ typedef struct {
     ngx_http_cache_t             *entry;        /* ours to free, after a miss */
     ngx_http_request_t           *update;       /* it has inherited the slot */
     ngx_http_post_subrequest_t    after_update;
+    ngx_http_event_handler_pt     start_update;
+    ngx_http_event_handler_pt     writer;       /* nginx's, during the update */
 } ngx_queues_gate_cache_t;
 
 
@@ -214,6 +216,7 @@ void ngx_queues_gate_prepare_again(ngx_queues_gate_request_t *gated);
 
 /* Ends the request if its client leaves.  NGX_ERROR if that is impossible. */
 ngx_int_t ngx_queues_gate_watch_client(ngx_http_request_t *r);
+void ngx_queues_gate_unwatch_client(ngx_http_request_t *r);
 
 /* Keeps the error response that nginx is about to make from the client. */
 void ngx_queues_gate_expect_error(ngx_queues_gate_request_t *gated);

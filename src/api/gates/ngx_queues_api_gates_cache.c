@@ -8,6 +8,7 @@
  *   fails, it responds with 500, and the upstream can be started again.
  * - That start repeats the lookup, with r->cache if there is one.
  * - When a stale page's header is sent, its update is a posted subrequest.
+ * - By the time that it runs, the page is sent or left to ngx_http_writer().
  */
 
 #include "ngx_queues_api_gates.h"
@@ -112,6 +113,64 @@ ngx_queues_gate_cache_prepare(ngx_queues_gate_request_t *gated)
 }
 
 
+/* Unlike ngx_http_writer(), it never ends the request and its update. */
+
+static void
+ngx_queues_gate_write_stale(ngx_http_request_t *r)
+{
+    ngx_connection_t *c = r->connection;
+
+    ngx_http_core_loc_conf_t  *clcf;
+
+    clcf = ngx_http_get_module_loc_conf(r, ngx_http_core_module);
+
+    if (!c->error && !c->write->timedout && !c->write->delayed && !r->aio) {
+
+        /* nginx's writer starts send_timeout again */
+
+        if (c->write->timer_set) {
+            ngx_del_timer(c->write);
+        }
+
+        if (ngx_http_output_filter(r, NULL) == NGX_ERROR) {
+            c->error = 1;
+        }
+    }
+
+    if (ngx_handle_write_event(c->write, clcf->send_lowat) != NGX_OK) {
+        c->error = 1;
+    }
+}
+
+
+/*
+ * If the client leaves before the stale page ends, nginx cancels the update
+ * despite *_ignore_client_abort.  The application would work without a slot.
+ */
+
+static void
+ngx_queues_gate_start_update(ngx_http_request_t *sr)
+{
+    ngx_http_request_t *r = sr->main;
+
+    ngx_queues_gate_request_t  *gated;
+
+    gated = ngx_queues_gate_request(r);
+
+    if (gated->cache.update == sr && gated->cache.conf->ignore_client_abort
+        && r->http_state == NGX_HTTP_WRITING_REQUEST_STATE
+        && !r->done && !r->post_action)
+    {
+        gated->cache.writer = r->write_event_handler;
+        r->write_event_handler = ngx_queues_gate_write_stale;
+        ngx_queues_gate_unwatch_client(r);
+    }
+
+    sr->write_event_handler = gated->cache.start_update;
+    sr->write_event_handler(sr);
+}
+
+
 static ngx_int_t
 ngx_queues_gate_after_update(ngx_http_request_t *r, void *data, ngx_int_t rc)
 {
@@ -119,8 +178,21 @@ ngx_queues_gate_after_update(ngx_http_request_t *r, void *data, ngx_int_t rc)
 
     /* after an error, nginx calls this again when the error page has ended */
 
-    if (gated->cache.update == r && rc < NGX_HTTP_SPECIAL_RESPONSE) {
+    if (rc >= NGX_HTTP_SPECIAL_RESPONSE) {
+        return rc;
+    }
+
+    if (gated->cache.update == r) {
         ngx_queues_gate_release(gated);
+    }
+
+    if (r->main->write_event_handler == ngx_queues_gate_write_stale) {
+        r->main->write_event_handler = gated->cache.writer;
+        ngx_post_event(r->connection->write, &ngx_posted_events);
+
+        if (ngx_queues_gate_watch_client(r->main) != NGX_OK) {
+            return NGX_ERROR;
+        }
     }
 
     return rc;
@@ -135,7 +207,11 @@ ngx_queues_gate_cache_follow_update(ngx_queues_gate_request_t *gated)
     ngx_http_request_t         *sr;
     ngx_http_posted_request_t  *posted;
 
-    if (!gated->admitted || r->cache == NULL || !r->cache->background) {
+    /* an error in a filter, such as 412, sends a second header */
+
+    if (!gated->admitted || gated->cache.update
+        || r->cache == NULL || !r->cache->background)
+    {
         return;
     }
 
@@ -147,7 +223,9 @@ ngx_queues_gate_cache_follow_update(ngx_queues_gate_request_t *gated)
             gated->cache.update = sr;
             gated->cache.after_update.handler = ngx_queues_gate_after_update;
             gated->cache.after_update.data = gated;
+            gated->cache.start_update = sr->write_event_handler;
 
+            sr->write_event_handler = ngx_queues_gate_start_update;
             sr->post_subrequest = &gated->cache.after_update;
         }
     }

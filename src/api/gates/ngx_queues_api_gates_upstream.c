@@ -209,7 +209,7 @@ ngx_queues_gate_watch_client(ngx_http_request_t *r)
 }
 
 
-static void
+void
 ngx_queues_gate_unwatch_client(ngx_http_request_t *r)
 {
     if (!r->discard_body) {
