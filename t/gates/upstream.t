@@ -22,6 +22,9 @@ root %%DIR%%;
 END
 queues_wait o/p/app timeout=5m;
 location /off { queues_wait off; proxy_pass http://APP; }
+location /off/down { queues_wait off; proxy_pass http://127.0.0.1:$closed; error_page 502 = /short; }
+location /off/memcached { queues_wait off; set \$memcached_key a; memcached_pass APP;
+                          error_page 404 = /short; }
 location /exempt { queues_wait o/p/app bypass=\$arg_own; proxy_pass http://APP; }
 location /static { try_files \$uri \@app; }
 location \@app { proxy_pass http://APP; }
@@ -307,17 +310,28 @@ subtest 'a redirect out of the gate ends the slot' => sub {
     }
 };
 
-subtest 'a second gate rejects a request that an application has seen' => sub {
+subtest 'a gate rejects a request after a redirect' => sub {
     while_taken(sub {
-        my $pending = $site->start('/other?seen', method => 'POST', body => 'pay');
+        for my $uri (qw{/other?seen /off?seen /exempt?own=seen}) {
+            my $pending = $site->start($uri, method => 'POST', body => 'pay');
 
-        $app->serve(headers => "X-Accel-Redirect: /short\r\n");
+            $app->serve(headers => "X-Accel-Redirect: /short\r\n");
 
-        my $response = response($pending);
+            my $response = response($pending);
 
-        is($response->{status}, 502, 'with 502');
-        ok(!$response->{headers}{'retry-after'}, 'without Retry-After');
-        like($site->logged('/other?seen'), qr{^502 timeout o/p/app }, 'the log has the cause');
+            is($response->{status}, 502, "with 502 if an application has seen it: $uri");
+            ok(!$response->{headers}{'retry-after'}, 'without Retry-After');
+            like($site->logged($uri), qr{^502 timeout o/p/app }, 'the log has the cause');
+        }
+
+        is(statuses($site->start('/off/down')), 503, 'with 503 after a failed connect');
+
+        my $pending = $site->start('/off/memcached');
+        my $memcached = $app->{listener}->accept;
+
+        readline $memcached;
+        print {$memcached} "END\r\n";
+        is(statuses($pending), 503, 'or a miss in memcached');
     });
 };
 

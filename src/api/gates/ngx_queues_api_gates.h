@@ -105,7 +105,7 @@ typedef struct {
     unsigned                      reconnecting:1;   /* between two tries */
     unsigned                      admitted:1;   /* it has used its slot */
     unsigned                      rejected:1;
-    unsigned                      was_seen:1;   /* behind an earlier gate */
+    unsigned                      was_seen:1;   /* before a redirect */
     unsigned                      lacks_resources:1;    /* in this worker */
     unsigned                      uncounted:1;
 } ngx_queues_gate_request_t;
@@ -210,6 +210,9 @@ void ngx_queues_gate_intercept(ngx_queues_gate_request_t *gated);
 
 /* Undoes that for a handler that redirects instead. */
 void ngx_queues_gate_stop_preparing(ngx_queues_gate_request_t *gated);
+
+/* Whether an earlier location has sent the request to an application. */
+ngx_uint_t ngx_queues_gate_was_sent(ngx_http_request_t *r);
 
 /* Runs the handler again after a swallowed error. */
 void ngx_queues_gate_prepare_again(ngx_queues_gate_request_t *gated);

@@ -145,6 +145,7 @@ ngx_queues_gate_phase_handler(ngx_http_request_t *r)
     }
 
     gated->conf = qlcf->wait;
+    gated->was_seen |= ngx_queues_gate_was_sent(r);
     ngx_queues_gate_intercept(gated);
 
     return NGX_DECLINED;

@@ -235,6 +235,32 @@ ngx_queues_gate_respond(ngx_http_request_t *r, ngx_int_t status)
 }
 
 
+ngx_uint_t
+ngx_queues_gate_was_sent(ngx_http_request_t *r)
+{
+    ngx_uint_t                  i;
+    ngx_http_upstream_state_t  *states, *lookup;
+
+    if (r->upstream == NULL || r->upstream_states == NULL) {
+        return 0;
+    }
+
+    /* a miss in memcached has started no work */
+
+    lookup = ngx_queues_text_is(&r->upstream->schema, "memcached://")
+             ? r->upstream->state : NULL;
+    states = r->upstream_states->elts;
+
+    for (i = 0; i < r->upstream_states->nelts; i++) {
+        if (states[i].bytes_sent && &states[i] != lookup) {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
 static ngx_uint_t
 ngx_queues_gate_round_has_sent(ngx_queues_gate_request_t *gated)
 {
