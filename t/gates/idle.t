@@ -23,6 +23,8 @@ sub calls {
     return { map { /^(\w{12})\d{14} (\d+)/ } @{ $redis->call('HVALS', "ngxq:{o/p}:gate:$gate") } };
 }
 
+sub blocked_clients { return ($redis->call('INFO', 'clients') =~ /^blocked_clients:(\d+)/m)[0] }
+
 subtest 'beside a busy gate' => sub {
     $site->await_idle;
 
@@ -37,6 +39,34 @@ subtest 'beside a busy gate' => sub {
     $app->serve;
     is(statuses(@pending), '200 200', 'which renews four times and sends a grant');
     is_deeply(calls('app'), $before, 'an idle gate makes no call');
+};
+
+subtest 'a notification that arrives together with a reply' => sub {
+    my $publisher = $site->redis->client;
+    my @workers = map { $site->node($_)->worker_pids } 0, 1;
+    my @notify_and_block = (['MULTI'], [ 'SPUBLISH', 'ngxq:{o/p}:w', 'gate changed' ],
+                            [qw/CLIENT PAUSE 60000 WRITE/], ['EXEC']);
+    my $before = calls('app');
+    my $have_called = sub {
+        my ($count) = @_;
+
+        return !grep { calls('app')->{$_} < $before->{$_} + $count } keys %$before;
+    };
+
+    # The first notification causes calls, which Redis blocks behind the second.
+
+    kill STOP => @workers;
+    $publisher->put(@$_) for (@notify_and_block) x 2;
+    wait_for { blocked_clients() };
+    kill CONT => @workers;
+    wait_for { blocked_clients() > @workers };
+
+    # The workers then find that one and their replies in the same event loop pass.
+
+    kill STOP => @workers;
+    wait_for { $redis->call('CLIENT', 'UNPAUSE') && $have_called->(1) };
+    kill CONT => @workers;
+    ok(wait_for(sub { $have_called->(2) }), 'causes another call');
 };
 
 subtest 'changes' => sub {
