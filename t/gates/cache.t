@@ -36,6 +36,8 @@ location /kept { queues_wait o/p/app; proxy_pass http://kept; proxy_http_version
                  proxy_set_header Connection ""; }
 location /locked { proxy_pass http://APP; proxy_cache_lock on; }
 location /short { queues_wait o/p/app timeout=50ms; proxy_pass http://APP; proxy_cache_lock on; }
+location /brief { queues_wait o/p/app timeout=50ms; proxy_pass http://APP; proxy_cache_key /expired;
+                  proxy_cache_use_stale error updating; }
 location /shared { queues_wait off; proxy_pass http://APP; proxy_cache_key /locked/meanwhile; }
 location /stale {
     proxy_cache_use_stale updating;
@@ -108,6 +110,7 @@ subtest 'what the cache cannot serve waits' => sub {
 
     while_paused(sub {
         is(summary($site->start('/hit')), '200 HIT page', 'a hit passes a pause');
+        is(statuses($site->start('/brief')), 503, "a rejection serves no stale page: $_") for 1, 2;
         @pending = ((map { $site->start($_) } qw{/hit?refresh=1 /expired /damaged}),
                     $site->start('/head', method => 'HEAD'));
         $site->await_counts(0, 4);
