@@ -110,8 +110,8 @@ sub check_reads {
     is($list->('', 10), '0 dead main other', 'all queues are listed');
     is($list->('dead', 1), '1 main', 'by page');
     is(scalar @{ must('subscription_list', '', '', 10) },
-       $lost =~ /:s:/ ? 32 : 63, 'the remaining subscriptions are listed');
-    is(scalar @{ must('subscription_list', '', '', 1) }, 32, 'by page');
+       $lost =~ /:s:/ ? 35 : 69, 'the remaining subscriptions are listed');
+    is(scalar @{ must('subscription_list', '', '', 1) }, 35, 'by page');
     must('peek', 'nmain', $_, 100) for qw(v f d);
 
     return;
