@@ -110,8 +110,11 @@ sub consumer {
         my @status = ('completed') x @some;
         my $bad = rand() < 0.06 ? int rand @some : @some;
 
-        $status[$bad] = pick('retry', 'failed') if $bad < @some;
-        $refused++ if $bad < @some;
+        # A fourth failure could exceed the default retryLimit.
+        if ($bad < @some) {
+            $status[$bad] = rand() < 0.5 && $is->{failures}++ < 3 ? 'failed' : 'retry';
+            $refused++;
+        }
 
         # from now on it may be somebody else's
         $is->{next} = $bad < @some ? $some[$bad]{data}{n}
