@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# Version 0.4.0 respects the leases that push_renew extends, and takes over when
-# they expire. Its Redis ACL allows that function.
+# Version 0.4.0 respects a current node's leases, and takes over when they expire.
+# Its Redis ACL allows push_renew, which that node uses once it is alone.
 
 use strict;
 use warnings;
@@ -33,16 +33,14 @@ sub fields {
 
 sub owners { return scalar uniq grep { length } fields('o') }
 
-ok(wait_for { owners() == 2 && $calls->seen('push_renew') },
-   'each version owns a subscription');
+ok(wait_for { owners() == 2 }, 'each version owns a subscription');
 
 my @tokens = fields('fn');
 my ($worker) = $current->worker_pids;
 
 $calls->forget;
-ok(wait_for { $calls->seen('push_renew') >= 3 }, 'a whole lease passes');
-is(scalar(grep { $_->{args}[0] =~ /^$worker-/ } $calls->seen('push_sync')), 0,
-   'without a sync of the current node');
+ok(wait_for { (grep { $_->{args}[0] =~ /^$worker-/ } $calls->seen('push_sync')) >= 4 },
+   'a whole lease passes');
 is_deeply([fields('fn')], \@tokens, 'the owners stay');
 is($_->status->{health}, 'healthy', 'the release reports no failure') for @hooks;
 
@@ -54,6 +52,14 @@ ok((within_idle { !grep { !length || /^$worker-/ } fields('o') } 3),
 
 $_->send('message') for @hooks;
 ok($_->done, 'and delivers') for @hooks;
+
+$site->server->quit;
+$current->start;
+ok(wait_for { $calls->seen('push_renew') }, 'the current node renews its leases');
+
+$calls->forget;
+ok(wait_for { $calls->seen('push_renew') >= 2 }, '... repeatedly');
+is_deeply($redis->call('ACL', 'LOG'), [], '... and no command is denied');
 
 $site->finish;
 
