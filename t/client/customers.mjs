@@ -18,7 +18,8 @@ const { MODULES, CUSTOMER_MODULES, PORT, SECRET: secret } = process.env
 const require = createRequire(`${CUSTOMER_MODULES}/`)
 
 const { verifyWebhook } = require("@clerk/backend/webhooks")
-const { validateEvent } = require("@polar-sh/sdk/webhooks")
+const polar = require("@polar-sh/sdk/2026-10").webhooks
+const olderPolar = require("polar-0.49/webhooks")
 const Stripe = createRequire(`${MODULES}/`)("stripe")
 const octokit = await import(`${MODULES}/node_modules/@octokit/webhooks/dist-bundle/index.js`)
 
@@ -33,7 +34,11 @@ github.onAny((/** @type {{ name: string, id: string }} */ { name, id }) => accep
 /** @type {Record<string, (body: string, headers: Record<string, string>) => Promise<{ type: string }>>} */
 const receivers = {
   clerk: (body, headers) => verifyWebhook(new Request("http://localhost/", { method: "POST", body, headers }), { signingSecret: secret }),
-  polar: (body, headers) => validateEvent(body, headers, secret),
+  polar: (body, headers) => {
+    // Version 1 also accepts the decoded key, so only the older one shows that the text has signed.
+    olderPolar.validateEvent(body, headers, secret)
+    return polar.validateEvent(body, headers, secret)
+  },
   stripe: (body, headers) => Stripe.webhooks.constructEvent(body, headers["stripe-signature"], secret),
 }
 
