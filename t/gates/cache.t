@@ -189,7 +189,9 @@ subtest "waits for the lock leave the worker's reserve" => sub {
 
     while_paused(sub {
         @pending = map { $site->start('/locked/flood') } 1 .. 100;
-        is(statuses($pending[-1]), 503, 'further misses are rejected');
+
+        # Rejections free connections, so the last request can still get a place.
+        is(statuses($node->client->wait_any(\@pending, 30)), 503, 'further misses are rejected');
         is(summary($site->start('/hit')), '200 HIT new', 'hits are not');
     });
     $app->serve;
