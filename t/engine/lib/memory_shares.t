@@ -10,6 +10,7 @@ use Test::More;
 
 use NgxQueues::Functions;
 use NgxQueues::Groups 'receive_from';
+use NgxQueues::Wait;
 
 NgxQueues::Functions::start();
 
@@ -20,6 +21,9 @@ my $serial = 0;
 
 sub info { return $r->call('INFO') =~ /^$_[0]:(\d+)/m ? $1 : undef }
 sub used { return 100 * info('used_memory') / $MAXMEMORY }
+
+# A purge or a deletion unlinks its keys, and Redis frees them in another thread.
+sub wait_until_freed { return wait_for { !info('lazyfree_pending_objects') } }
 
 sub near {
     my ($got, $expected, $tolerance, $name) = @_;
@@ -85,6 +89,7 @@ sub copy {
 
     send_one(archive => 'narchive');
     f('queue_purge', 'ninbox');
+    wait_until_freed();
 
     return $count->() > $before;
 }
@@ -127,6 +132,7 @@ scenario 'a backlog that shrinks', 'volatile-lru', sub {
     cache_to(96);
     ok(enqueue(), 'the inbox works');
     f('queue_purge', 'ninbox');
+    wait_until_freed();
     advance(60);
     tend();
     near(flood(), 2.5, 0.5, 'growth counts from the lowest total');
@@ -170,6 +176,7 @@ scenario 'records and half of maxmemory', 'noeviction', sub {
     in_project($_ => \&tend) for qw/shop other/;
     ok(copy(), 'also after a restart');
     in_project(other => sub { f('queue_delete', 'njobs') });
+    wait_until_freed();
     cache_to(68);
     ok(!copy(), 'other data in their place counts');
 };
