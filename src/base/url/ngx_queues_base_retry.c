@@ -6,7 +6,6 @@
 
 #define NGX_QUEUES_BASE_RETRY_DOUBLINGS  16       /* the next one is over the
                                                      maximum */
-#define NGX_QUEUES_BASE_RETRY_SECONDS    86400
 /* no answer that is read whole is deeper: 64 KiB of brackets */
 #define NGX_QUEUES_BASE_RETRY_DEPTH      65536
 

@@ -16,6 +16,9 @@
 
 #define NGX_QUEUES_BASE_BACKOFF_MAX  43200000   /* ms: 12 hours */
 
+/* the longest Retry-After */
+#define NGX_QUEUES_BASE_RETRY_SECONDS  86400
+
 
 #pragma GCC visibility push(hidden)
 

@@ -8,9 +8,6 @@
 /* ms: "Retry-After: 0" must not cause a busy loop */
 #define NGX_QUEUES_PUSH_RETRY_AFTER_MIN  100
 
-/* seconds */
-#define NGX_QUEUES_PUSH_RETRY_AFTER_MAX  86400
-
 
 static int64_t ngx_queues_push_judge_retry_after(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer);
@@ -141,7 +138,7 @@ ngx_queues_push_judge_retry_after(ngx_queues_push_delivery_t *d,
         return 0;
     }
 
-    if (rounds_up && seconds < NGX_QUEUES_PUSH_RETRY_AFTER_MAX) {
+    if (rounds_up && seconds < NGX_QUEUES_BASE_RETRY_SECONDS) {
         seconds++;
     }
 
