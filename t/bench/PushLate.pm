@@ -246,7 +246,24 @@ sub traffic {
 
 # 10,000 subscriptions, none of which has anything to do
 
-sub idle {
+sub idle { alone(1, \&idle_subscriptions) }
+sub idle_projects { alone(8, \&idle_in_projects) }
+
+# Uses a new broker, because maintenance of other workloads' queues would count.
+
+sub alone {
+    my ($workers, $workload) = @_;
+    my $instance = Bench::instance($ENV{MODULE});
+
+    $instance->configure(workers => $workers);
+    Bench::on($instance, $workload);
+
+    warn $instance->error_log if length $instance->error_log;
+    $instance->quit;
+    $instance->redis->kill;
+}
+
+sub idle_subscriptions {
     queues(SUBSCRIPTIONS);
     fresh([endpoint()->{port}]);
 
@@ -309,38 +326,29 @@ sub create {
 
 # A worker renews a lease for each project in which it owns a subscription.
 
-sub idle_projects {
-    my $instance = Bench::instance($ENV{MODULE});
+sub idle_in_projects {
     my $port = NgxQueues::Process::free_port();
 
-    $instance->configure(workers => 8);
+    begin([$port]);
 
-    Bench::on($instance, sub {
-        begin([$port]);
+    for my $project (1 .. PROJECTS) {
+        create("p$project/queues", { name => "q$_" }) for 1 .. 8;
+        create("p$project/subscriptions", { queueId => "q$_",
+            target => { url => 'https://' . HOST . ":$port/" } }) for 1 .. 8;
+    }
 
-        for my $project (1 .. PROJECTS) {
-            create("p$project/queues", { name => "q$_" }) for 1 .. 8;
-            create("p$project/subscriptions", { queueId => "q$_",
-                target => { url => 'https://' . HOST . ":$port/" } }) for 1 .. 8;
-        }
+    for my $n (1 .. PROJECTS) {
+        wait_for { !redis()->command('SCARD', "ngxq:{o/p$n}:pf") } 60
+            or die "timed out waiting for workers to claim subscriptions\n";
+    }
 
-        for my $n (1 .. PROJECTS) {
-            wait_for { !redis()->command('SCARD', "ngxq:{o/p$n}:pf") } 60
-                or die "timed out waiting for workers to claim subscriptions\n";
-        }
+    sleep 25;               # the workers even out their shares
 
-        sleep 25;               # the workers even out their shares
+    my ($calls, @cpu) = quiet_minute();
 
-        my ($calls, @cpu) = quiet_minute();
-
-        row(PROJECTS . ' projects of 8 idle subscriptions, 8 workers', values => [
-            [sprintf('%.1f Redis calls/s', $calls), $calls <= 51,
-             '<= 51 calls/s'], @cpu]);
-    });
-
-    warn $instance->error_log if length $instance->error_log;
-    $instance->quit;
-    $instance->redis->kill;
+    row(PROJECTS . ' projects of 8 idle subscriptions, 8 workers', values => [
+        [sprintf('%.1f Redis calls/s', $calls), $calls <= 51,
+         '<= 51 calls/s'], @cpu]);
 }
 
 1;
