@@ -534,10 +534,11 @@ end
 
 -- Looks back for as long as retries have waited in every sample, also across steps
 -- without one.  Returns the time (s) of the newest minute with a failed attempt, or nil;
--- and false if that attempt is older than the minutes, or nothing is known.
+-- and false if that attempt is older than the minutes, or may be older than the history.
 function History.failure_during_retries(queue)
     local key = Keys.history(queue)
     local last = decode_state(try('HMGET', key, 'f')[1], FAILURE_STATE)
+    local is_known = last ~= nil
 
     for _, seconds in ipairs(last and last.retrying > 0 and { 60, 3600 } or {}) do
         local points, latest, kept = read_steps(key, seconds)
@@ -554,10 +555,12 @@ function History.failure_during_retries(queue)
             elseif counts and counts[2] > 0 then
                 return seconds == 60 and step * 60 or nil, seconds == 60
             end
+
+            is_known = counts ~= nil
         end
     end
 
-    return nil, last ~= nil
+    return nil, is_known
 end
 
 

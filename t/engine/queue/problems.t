@@ -145,6 +145,16 @@ scenario 'retries that wait for long' => sub {
     is(first_message(), '10 of the last 10 attempts failed.', 'earlier successes do not count');
 };
 
+scenario 'the first jobs of an older queue' => sub {
+    minutes(10);
+    fail_jobs(5, 40_000);
+
+    for my $count (1, 7, 200) {
+        minutes($count);
+        is(codes(), 'jobs_failing', "failed before its history began: $count minutes more");
+    }
+};
+
 for my $gap (2, 30, 240) {
     scenario "$gap minutes without a sample" => sub {
         fail_jobs(6, 40_000);
