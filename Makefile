@@ -316,6 +316,7 @@ release-test:
 	    $(MAKE) --no-print-directory "$$@" || failed+=" $$1"; \
 	}; \
 	check test TESTS='$(OLD_UPGRADE_TESTS) $(MODEL_TESTS) $(SENDER_TESTS)'; \
+	check sanitize TESTS='$(HEAVY_TESTS)'; \
 	check sanitize TESTS='$(TOPOLOGY_SOAKS)'; \
 	check sanitize TESTS='$(BACKLOG_SOAK)'; \
 	check sanitize TESTS='$(MOUNTS_SOAK)'; \

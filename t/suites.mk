@@ -134,12 +134,19 @@ OLD_UPGRADE_TESTS := $(filter-out t/compat/0.5.0/%, \
 
 SENDER_TESTS := $(call tests,enqueue/senders_client push/customers_client)
 
-# CI runs "make test", and the three lists below. So the files of "make test"
-# run with and without sanitizers, and every other file runs once.
+# These start nginx, queuectl or an application very often, or send a flood, which
+# sanitizers slow down most. CI runs them without, and "make release-test" with.
+
+HEAVY_TESTS := $(filter-out $(UNSANITIZED_TESTS) $(QUICK_TESTS), \
+    $(sort $(call tests,cli/* config/* */*config gates/apps*)))
+
+# CI runs "make test", HEAVY_TESTS and the three lists below. So the files of
+# "make test" run with and without sanitizers, and every other file runs once.
 
 CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS) \
                          $(BACKLOG_SOAK) $(MOUNTS_SOAK) $(REPLIES_SOAK) \
-                         $(PACKAGES_SOAK) $(SENDER_TESTS), $(ALL_TESTS))
+                         $(PACKAGES_SOAK) $(SENDER_TESTS) $(HEAVY_TESTS), \
+                         $(ALL_TESTS))
 
 CI_SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(CI_TESTS))
 CI_REMAINING := $(filter-out $(QUICK_TESTS) $(CI_SANITIZED),$(CI_TESTS))
