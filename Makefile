@@ -87,8 +87,12 @@ JOBS  := 8
 INSTALLED_TEST_NGINX = $(shell perl -e \
     'print((grep { -f "$$_/Test/Nginx/Util.pm" } @INC)[0])')
 
-TEST_LIBS = $(addprefix -I,$(abspath t/lib \
-                $(or $(TEST_NGINX:%=%/lib),$(INSTALLED_TEST_NGINX))))
+REAL_TEST_NGINX = $(or $(TEST_NGINX:%=%/lib),$(INSTALLED_TEST_NGINX))
+
+$(if $(TEST_NGINX),$(if $(wildcard $(TEST_NGINX)/lib/Test/Nginx/Util.pm),, \
+    $(error TEST_NGINX "$(TEST_NGINX)" is not a checkout of Test::Nginx)))
+
+TEST_LIBS = $(addprefix -I,$(abspath t/lib $(REAL_TEST_NGINX)))
 PROVE     = PERL5OPT='$(TEST_LIBS) -MNgxQueues::Warnings' \
             prove -r --timer -j$(JOBS)
 
@@ -267,7 +271,10 @@ test-all: $(call needs,$(ALL_TESTS))
 
 test-all: PROVE += --rules='seq=t/soak/*' --rules='par=**'
 
+READER_NOTE := the small reader in t/lib. For the real one, install it or set TEST_NGINX.
+
 test test-all: $(MODULE) queuectl
+	@echo 'Test::Nginx: $(or $(abspath $(REAL_TEST_NGINX)),$(READER_NOTE))'
 	@TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)' \
 	    $(PROVE) $(call selected,$(SUITE))
 
