@@ -74,6 +74,9 @@ my ($measured) = grep { $_->[0] eq 'Redis bytes per webhook' }
 my %bytes = map { $_->[0] => $_->[1] } table($sizing, 'A webhook inbox');
 my @modes = qw/off compress disk/;
 
+# The few bytes of "disk" are measured most exactly in the largest backlog.
+$measured->[3] = 1e6 / 400_000 * ($benchmarks =~ /400,000 webhooks took ([\d.]+) MB/)[0];
+
 is_near($bytes{"`$modes[$_]`"}, number($measured->[$_ + 1]), "a webhook with $modes[$_]")
     for 0 .. $#modes;
 
