@@ -5,8 +5,8 @@ package Test::Nginx::Socket;
 # .t that passes here passes there. What is not known here is an error, never
 # passed over.
 #
-# Each block is run with an nginx of its own: repeat_each() times the request
-# or, one after the other and each on a connection of its own, the requests.
+# A block with a config starts a new nginx, and any other block uses the running
+# one. Its requests are sent repeat_each() times, each on a new connection.
 # Blocks are run in the order of the file.
 
 use strict;
@@ -40,7 +40,7 @@ my %sections = map { $_ => 1 } qw/
     response_body response_body_like response_body_unlike response_headers
     response_headers_like raw_response_headers_like raw_response_headers_unlike
     error_code error_code_like error_log no_error_log must_die timeout
-    log_level ONLY
+    log_level init response_body_filters ONLY
 /;
 
 # what Test::Base keeps in a block besides sections
@@ -57,7 +57,7 @@ my %set = (
 
 my @preprocessors;
 my $nginx;                      # pid
-my $config;                     # of the last block that had one
+my $last_served;                # the name of its latest block
 
 sub repeat_each { $set{repeat_each} = $_[0] if @_; $set{repeat_each} }
 sub no_shuffle { }
@@ -89,6 +89,8 @@ sub run_tests {
 
         run_block($block);
     }
+
+    check_exit();
 }
 
 sub run_block {
@@ -110,20 +112,32 @@ sub run_block {
             if has($block, $_->[0]) && has($block, $_->[1]);
     }
 
-    $config = value($block, 'config') // $config;
-    die "$name: no config\n" if !defined $config;
+    if (has($block, 'config')) {
+        check_exit();
+        write_config($block, $name);
 
-    write_config($block, $name);
+    } elsif (!$nginx || grep { has($block, $_) }
+                        qw/main_config http_config log_level must_die/)
+    {
+        die "$name: no config\n";
+    }
 
     if (has($block, 'must_die')) {
         run_must_die($block, $name) for 1 .. $set{repeat_each};
         return;
     }
 
-    start_nginx($name);
+    start_nginx($name) if !$nginx;
+    $last_served = $name;
+
+    my $started = -s "$Root/logs/error.log" || 0;
+
+    if (has($block, 'init')) {
+        eval value($block, 'init') . '; 1' or die "$name: init failed: $@";
+    }
 
     for my $turn (0 .. $set{repeat_each} - 1) {
-        my $from = -s "$Root/logs/error.log" || 0;
+        my $from = $turn ? -s "$Root/logs/error.log" || 0 : $started;
 
         my @requests = requests($block, $name);
 
@@ -135,11 +149,13 @@ sub run_block {
 
         check_log($block, $name, $from);
     }
+}
 
+sub check_exit {
     my $status = stop_nginx();
 
     if (!defined $status || $status & 127) {
-        builder()->ok(0, "$name - nginx ends by itself, and well");
+        builder()->ok(0, "$last_served - nginx ends by itself, and well");
         builder()->diag(tail());
     }
 }
@@ -219,7 +235,7 @@ sub write_config {
 
     my $main = expand(value($block, 'main_config') // '', $name);
     my $http = expand(value($block, 'http_config') // '', $name);
-    my $server = expand($config, $name);
+    my $server = expand(value($block, 'config'), $name);
 
     my $master = $set{master} ? 'on' : 'off';
     my $user = $< == 0 ? 'user root;' : '';
@@ -491,6 +507,12 @@ sub check_response {
 
         check_header($t, $at, $r, $_, $section =~ /like/)
             for grep { /\S/ } split /\n/, $lines;
+    }
+
+    # Only one filter, given as a code reference, is supported.
+
+    if (my $filter = value($block, 'response_body_filters')) {
+        $r->{body} = $filter->($r->{body});
     }
 
     if (defined(my $body = $for->('response_body'))) {
