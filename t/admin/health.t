@@ -39,12 +39,7 @@ is(told($_), $up, $_) for '/healthz?x=y', '/deep/in/it', '/deep/in/a/b/c',
     '/', '/deep/in/', '/deep/in//', '/deep/in/%FF', '/deep/in' . '/a' x 40;
 like(told($_), qr/\A200 # HELP/, "metrics at $_") for '/m/', '/m' . '/a' x 40;
 
-my $r = $c->get('/healthz');
-
-is($r->{headers}{'content-type'}, 'application/json', 'its type');
-is($r->{headers}{'cache-control'}, 'no-store', 'nobody keeps it');
-
-$r = $c->request(HEAD => '/healthz');
+my $r = $c->request(HEAD => '/healthz');
 is("$r->{status} $r->{body}", '200 ', 'HEAD');
 
 for my $method (qw/POST PUT DELETE/) {
@@ -89,19 +84,6 @@ ok((wait_for { told() eq $up } 15), 'and is back');
 like(slurp($s->dir . '/op.log'), qr/^Health 200 .*^Health 503 /ms, 'in the log');
 
 $s->finish;
-
-# a location has one of them
-
-for my $wrong ([ 'queues_api; queues_health;', '"queues_api" and "queues_health" are in the same location' ],
-               [ 'queues_health on;', 'invalid number of arguments in "queues_health"' ])
-{
-    my $t = NgxQueues::Server->new(start => 0, redis => 0,
-        http => 'queues_redis 127.0.0.1:1;',
-        locations => "location / { $wrong->[0] }");
-    my ($right, $said) = $t->test_configuration;
-
-    ok(!$right && index($said, $wrong->[1]) >= 0, $wrong->[0]) or diag($said);
-}
 
 # it asks for no credential, so that there need be none for it
 

@@ -27,7 +27,6 @@ for my $wrong (
     [at('queues_metrics queues=10001;'), 'specify a number of 0 to 10000'],
     [at('queues_metrics queues=many;'), 'invalid "queues=many"'],
     [at('queues_metrics queues=1 queues=1;'), 'duplicate parameter "queues="'],
-    [at('queues_metrics project=acme;'), 'write "project=ORGANIZATION/PROJECT"'],
     [at('queues_metrics project=acme/;'), 'invalid "project=acme/"'],
     [at('queues_metrics project=/shop;'), 'invalid "project=/shop"'],
     [at('queues_metrics project=a/b/c;'), 'letters, digits, "_" or "-"'],

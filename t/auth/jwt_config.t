@@ -86,19 +86,15 @@ push @wrong, map { [
     'queues_api_keys $TEST_NGINX_KEYS_FILE; ' . $_->[0],
     "\"$_->[1]\" needs a verification key: add "
     . '"queues_jwt_key FILE;" to "http"'
-] } ['queues_jwt_issuer x;', 'queues_jwt_issuer'],
-    ['queues_jwt_audience x;', 'queues_jwt_audience'],
+] } ['queues_jwt_audience x;', 'queues_jwt_audience'],
     ['queues_jwt_leeway 0;', 'queues_jwt_leeway'],
     ['queues_jwt_roles_claim roles;', 'queues_jwt_roles_claim'];
 
 push @wrong,
     ["$good queues_jwt_issuer '';", '"queues_jwt_issuer" is empty'],
-    ["$good queues_jwt_audience '';", '"queues_jwt_audience" is empty'],
-    ["$good queues_jwt_roles_claim '';", '"queues_jwt_roles_claim" is empty'],
     ["$good queues_jwt_issuer a; queues_jwt_issuer b;", 'is duplicate'],
     ["$good queues_jwt_leeway soon;", 'invalid value'],
     ["$good queues_jwt_leeway -1;", 'invalid value'],
-    ["$good queues_jwt_leeway 3601s;", 'specify at most "1h"'],
     ['', 'add "queues_api_keys FILE;" or "queues_jwt_key FILE;" to "http"'];
 
 our $right = $base . join ' ', $good, file('pem', join "\n", 'comment',

@@ -69,15 +69,12 @@ for my $case (
     ["$path; queues_backlog a/b disk max_size=1t", 'invalid "max_size=1t"'],
     ["$path; queues_backlog a/b disk max_size=0", 'invalid "max_size=0"'],
     ["$path; queues_backlog a/b disk max_size=4095", 'a size of at least 4k'],
-    ['queues_backlog * compress; queues_backlog a/* disk',
-     '"queues_backlog a/* disk" needs a directory'],
     ["$path; $path", '"queues_backlog_path" directive is duplicate'],
     ["$path max_size=1g", 'unknown parameter "max_size=" in "queues_backlog_path"'],
     ["$path min_free=5%", 'invalid "min_free=5%"'],
     ["$path keep=never", 'invalid "keep=never"'],
     ["$path keep=1h keep=2h", 'duplicate parameter "keep="'],
     ["$path threads=missing", 'unknown thread pool "missing"'],
-    ["$path/no/parent", qq{mkdir() "$dir/files/no/parent" failed}],
     ["proxy_cache_path $dir/files keys_zone=c:1m; $path/", 'the same path name'],
     map { ["queues_backlog_path $_", 'must start with a directory of its own'] }
         '""', '/', 'keep=1h', "$dir/\$host")

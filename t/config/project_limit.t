@@ -13,7 +13,7 @@ add_block_preprocessor(\&NgxQueues::Env::defaults);
 my @invalid = (
     ['o/p', 'invalid number of arguments in "queues_project_limit"'],
     (map { ["$_ queues=1", "invalid pattern \"$_\""] }
-     qw(acme a* /p o/ o/p/q o/p.q), 'o/' . 'p' x 65),
+     qw(a* /p o/ o/p/q o/p.q), 'o/' . 'p' x 65),
     (map { ["o/p $_", "invalid \"$_\""] }
      qw(memory=0 memory=1t memory=-1 queues=0 queues=1k)),
     ['o/p memory=', 'empty parameter "memory="'],

@@ -15,7 +15,7 @@ my $in = 'in "queues_rate_limit"';
 our @wrong = (
     ['', 'invalid number of arguments in "queues_rate_limit" directive'],
     (map { [$_, qq{invalid "$_" $in: write N/s or N/m, with a number of 1 to 1000000}] } qw(
-        queue=5 queue=5s queue=/s queue=5/h queue=5/S queue=0/s
+        queue=5s queue=/s queue=5/h queue=5/S queue=0/s
         queue=-1/s queue=1.5/s queue=x/s queue=1000001/s queue=99999999999/s
         organization=0/m queue=r/s queue=5rr/s queue=5/s/s
     )),

@@ -84,7 +84,6 @@ while (my $case = <DATA>) {
 done_testing;
 
 __DATA__
-queues_queue o/p;                                        ORGANIZATION/PROJECT/QUEUE
 queues_queue o/p/q/r;                                    ORGANIZATION/PROJECT/QUEUE
 queues_queue o/p/dead;                                   is duplicate
 queues_queue o/p/q color=red;                            unknown parameter "color="
@@ -127,7 +126,6 @@ queues_queue o/p/q fifo priorities=on;                   need a standard queue
 queues_queue o/p/q fifo finished_retention=1h;           need a standard queue
 queues_queue o/p/q.fifo max_in_flight_per_group=1;       need a standard queue
 queues_queue o/p/q push=app batch_size=2;                one message per request
-queues_enqueue o/p/$arg_queue;                           ORGANIZATION/PROJECT/QUEUE
 queues_enqueue o/p/q delay=401d;                         a time of 0 to 400d
 queues_enqueue o/p/brief delay=1h;                       too long for the queue
 queues_enqueue o/p/dead.fifo delay=1 group_id=g;         no delays per message

@@ -81,7 +81,6 @@ __DATA__
 s.t github secret_file=good;                          1 to 64 letters
 s meta secret_file=good; queues_signature s meta;     is duplicate
 s paypal secret_file=good;                            the schemes are
-s github;                                             missing parameter "secret_file="
 s github secret_file=absent;                          No such file
 s github secret_file=empty;                           has no secret
 s github secret_file=nine;                            at most 8

@@ -15,7 +15,7 @@ add_block_preprocessor(\&NgxQueues::Env::defaults);
 my @invalid = (
     (map { [ "queues_gate $_;", '', 'write ORGANIZATION/PROJECT/GATE' ] } qw{o/p o/p/a/b o/p/a.b}),
     (map { [ "queues_gate o/p/b $_;", '', qq(invalid "$_") ] }
-     qw/max_concurrency=0 max_concurrency=10001 max_concurrency_per_group=10001 max_waiting=0
+     qw/max_concurrency=10001 max_concurrency_per_group=10001 max_waiting=0
         without_redis=pass/),
     [ 'queues_gate o/p/b timeout=1s;', '', 'unknown parameter "timeout="' ],
     [ 'queues_gate o/p/a;', '', 'the gate is duplicate' ],

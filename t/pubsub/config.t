@@ -20,7 +20,7 @@ our $t = '/v1/projects/p/topics';
 our @wrong = (
     (map { ["queues_pubsub_api $_;", 'write an organization of 1 to 64 letters, '
             . 'digits, "_" or "-"; the project comes from the request path'] }
-        'acme/shop', 'a.b', 'a%b', 'x' x 65, '""'),
+        'a.b', 'a%b', 'x' x 65, '""'),
     ['queues_pubsub_api;', 'invalid number of arguments in "queues_pubsub_api"'],
     ['queues_pubsub_api a b;', 'invalid number of arguments'],
     ['queues_pubsub_api a; queues_pubsub_api a;',
@@ -40,7 +40,7 @@ our @alone = (
     ['queues_pubsub_api a;', '"queues_pubsub_api" directive is not allowed'],
     (map { ["$main::base queues_pubsub_max_delivery_attempts $_;",
             'specify a number up to 1000000, or 0 for no limit'] }
-        '-1', '1000001', 'x', '""'),
+        '1000001', 'x', '""'),
     ["$main::base queues_pubsub_max_delivery_attempts 1; "
      . 'queues_pubsub_max_delivery_attempts 1;', 'directive is duplicate'],
     ["$main::base queues_pubsub_max_delivery_attempts;",

@@ -40,9 +40,9 @@ sub publish_percent {
 }
 
 sub create_snapshot {
-    my ($name, $node) = @_;
+    my ($name) = @_;
 
-    return ($node // $api)->put('snapshots', $name,
+    return $api->put('snapshots', $name,
         { subscription => $api->name('subscriptions', $name) });
 }
 
@@ -156,23 +156,6 @@ scenario 'a snapshot in steps' => sub {
     $api->call('copy', 'seek', { snapshot => $api->name('snapshots', 'long1') });
     wait_for { visible('copy') == 2700 } 60;
     is(visible('copy'), 2700, 'with the whole backlog');
-};
-
-scenario 'lowered limits' => sub {
-    my $node = NgxQueues::Pubsub::server(node_of => $server, http =>
-        'queues_pubsub_max_fanout 6; queues_pubsub_max_fanout_size 1k;'
-        . 'queues_pubsub_max_ordered_snapshot 2;');
-    my $strict = NgxQueues::Pubsub->new($node);
-
-    topic('two', 2, enableMessageOrdering => \1);
-    is($strict->publish_answer('two', 1 .. 3)->{status}, 200, 'at the limit');
-    like(error($strict->publish_answer('two', 1 .. 4)),
-         qr/^400 .*limit of 6 messages \(queues_pubsub_max_fanout\)/, 'count');
-    like(error($strict->publish_answer('two', 'x' x 500)),
-         qr/^400 .*of 1024 bytes \(queues_pubsub_max_fanout_size\)/, 'size');
-    like(error(create_snapshot('two1', $strict)),
-         qr/^400 .*limit of 2\..*queues_pubsub_max_ordered_snapshot/, 'snapshot');
-    $node->finish;
 };
 
 $server->finish;

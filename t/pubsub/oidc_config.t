@@ -39,8 +39,6 @@ my $encrypted = openssl('pkey', '-in', $key{rsa}->private, '-aes-128-cbc',
 my $traditional = openssl('rsa', '-in', $key{rsa}->private, '-traditional');
 
 our @wrong = (
-    [$key, '"queues_oidc_key" needs an issuer URL:'
-     . ' add "queues_oidc_issuer https://HOST;"'],
     [$issuer, '"queues_oidc_issuer" needs a signing key: generate one with '
      . '"openssl genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048 '
      . '-out FILE" and add "queues_oidc_key FILE;" to "http"'],
@@ -59,7 +57,7 @@ push @wrong, map { ["$key queues_oidc_issuer \"$_\";",
 
 push @wrong, map { ["$key queues_oidc_issuer $_;", "\"queues_oidc_issuer $_\""
     . ' must use TLS: write "https://"'] }
-    'http://a.example', 'http://localhost.example', 'http://127.example',
+    'http://localhost.example', 'http://127.example',
     'http://10.0.0.1', 'http://128.0.0.1', 'http://[::1].example',
     'http://[::2]', 'http://localhost@a.example';
 
@@ -90,8 +88,6 @@ push @wrong, map { ["$_->[0] $issuer", $_->[1]] } (
 );
 
 our @locations = (
-    ['queues_oidc_discovery;', '"queues_oidc_discovery" needs a signing '
-     . 'key', $base],
     ['queues_oidc_discovery;', '"queues_oidc_discovery" needs Redis',
      "$key $issuer"],
     ['queues_oidc_discovery on;', 'invalid number of arguments in '

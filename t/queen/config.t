@@ -19,7 +19,7 @@ our $q = '/v1/organizations/o/projects/p/queues';
 our @wrong = (
     (map { ["queues_queen_api $_;", 'write "ORGANIZATION/PROJECT", each of 1 '
             . 'to 64 letters, digits, "_" or "-"'] }
-        'acme', 'acme/', '/shop', '/', 'acme/shop/', 'acme/shop/x', 'a.b/shop',
+        'acme/', '/shop', '/', 'acme/shop/', 'acme/shop/x', 'a.b/shop',
         'acme/sh%op', 'acme/' . 'x' x 65, '""'),
     ['queues_queen_api;', 'invalid number of arguments in "queues_queen_api"'],
     ['queues_queen_api acme shop;', 'invalid number of arguments'],

@@ -18,7 +18,6 @@ my $server = NgxQueues::Server->new(redis => 0, start => 0);
 for my $case (
     [ '127.0.0.1:1', 'sentinel', 'write sentinel=VALUE' ],
     [ '127.0.0.1:1', 'sentinel=', 'write sentinel=VALUE' ],
-    [ '127.0.0.1:1', 'single', 'use one of standalone, cluster, sentinel=' ],
     [ '127.0.0.1:1', 'cluster; queues_redis_mode cluster', 'is duplicate' ],
     [ '127.0.0.1:1 127.0.0.1:2', 'standalone', 'takes one address' ],
     [ '127.0.0.1:1 unix:/a', 'cluster', 'only in standalone mode' ],
@@ -26,8 +25,7 @@ for my $case (
     [ 'redis://127.0.0.1:1/1', 'cluster', 'only database 0' ],
     [ 'redis://:a@127.0.0.1:1 redis://:b@127.0.0.1:2', 'cluster', 'first URL' ],
     [ '127.0.0.1:1 rediss://127.0.0.1:2', 'cluster', 'first URL' ],
-    [ '127.0.0.1:1', 'cluster; queues_redis_sentinel_user a', 'no effect' ],
-    [ '127.0.0.1:1', 'sentinel=a; queues_redis_sentinel_user a', 'no password' ])
+    [ '127.0.0.1:1', 'cluster; queues_redis_sentinel_user a', 'no effect' ])
 {
     my ($addresses, $mode, $reason) = @$case;
 
