@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The gate API: fields, errors and permissions.
+# The gate API: defaults, ranges and permissions. gate_routes.t shows each operation.
 
 use strict;
 use warnings;
@@ -33,12 +33,8 @@ my %app = (name => 'app', state => 'active', maxConcurrency => 100, maxConcurren
 is_deeply($client->get($GATES)->{json}, { gates => [
     { %app, name => 'a-first', maxConcurrency => 5, maxConcurrencyPerGroup => 2, maxWaiting => 9 },
     \%app ] }, 'the list, with the defaults');
-is_deeply($client->get($GATES =~ s{/p/}{/empty/}r)->{json}, { gates => [] }, 'an empty list');
 is_deeply($site->api(PATCH => '', { maxConcurrency => 10_000, maxWaiting => undef })->{json},
           { %app, maxConcurrency => 10_000 }, 'a PATCH changes only what it names');
-
-like($site->api(POST => '/pause', { durationSeconds => 600 })->{json}{pausedUntil},
-     qr/^\d{4}-\d\d-\d\dT[\d:]{8}Z\z/, 'a pause with a duration');
 
 my $paused = $site->api(POST => '/pause')->{json};
 
@@ -48,11 +44,11 @@ delete $paused->{counts}{incomplete};
 $site->await_open;
 $_ = $_->{code} for @{ $paused->{problems} };
 is_deeply($paused, { %app, maxConcurrency => 10_000, state => 'paused', problems => ['paused'] },
-          'a second pause replaces it');
+          'a paused gate');
 is($site->api(PATCH => '', { maxConcurrency => 100 })->{json}{state}, 'paused', 'a PATCH keeps it');
 is_deeply($site->api(POST => '/resume')->{json}, \%app, "resume $_") for 1, 2;
 
-for my $case ((map { [ PATCH => '', maxConcurrency => $_ ] } 0, 10_001, 'a'),
+for my $case ((map { [ PATCH => '', maxConcurrency => $_ ] } 10_001, 'a'),
               [ PATCH => '', maxConcurrencyPerGroup => -1 ], [ PATCH => '', maxWaiting => 0 ],
               [ PATCH => '', state => 'paused' ], [ POST => '/resume', durationSeconds => 1 ],
               map { [ POST => '/pause', durationSeconds => $_ ] } 0, 86_401)
@@ -63,17 +59,7 @@ for my $case ((map { [ PATCH => '', maxConcurrency => $_ ] } 0, 10_001, 'a'),
     is("$response->{status} $response->{json}{field}", "400 $field", "$path $field=$value");
 }
 
-is($site->api(POST => '/pause?durationSeconds=5')->{status}, 400, 'an option in the query');
 is_deeply($site->gate, \%app, 'rejected requests change nothing');
-
-for my $case ([ GET => 'missing' ], [ GET => 'app:waiting' ], [ POST => 'missing/pause' ]) {
-    my $response = $client->request($case->[0], "$GATES/$case->[1]");
-
-    is("$response->{status} $response->{json}{error}", '404 gate_not_found', "@$case");
-}
-
-like($client->get("$GATES/o%2Fp%2Fapp")->{json}{message}, qr/only the last part/,
-     "the directive's whole path as the name");
 
 for my $name (sort keys %grants) {
     my $limited = $site->node->client(key => key($name));

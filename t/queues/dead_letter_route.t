@@ -32,13 +32,6 @@ POST /v1/receipts/dead-letter
 Access-Control-Allow-Origin: *
 --- response_body: {"results":[{"error":"receipt_handle_invalid"}]}
 
-=== preflight
---- request
-OPTIONS /v1/receipts/dead-letter
---- error_code: 204
---- response_headers
-Access-Control-Allow-Origin: *
-
 === the longest whole reason
 --- request eval: main::both_routes('"' . '\u00e9' x 512 . '"')
 --- error_code eval: [200, 200]

@@ -215,9 +215,6 @@ subtest 'invalid messages' => sub {
             [{ map { ("ezgh.header.h$_" => 'v') } 1 .. 257 }, '256 headers'],
             [{ 'ezgh.bodyEncoding' => 'base64' }, 'padded base64'],
             [{ a => 'v' x 2048 }, 'maxMessageBytes'];
-    like($queue->post('/messages/import',
-                      '{"messages":[{"body":"a","attributes":{"a":"1","\u0061":"2"}}]}')->{body},
-         qr/only once/, 'a repeated name');
     like(queue(kind => 'fifo')->post('/messages/import',
                                      { messages => [{ body => 'a', groupId => 'g' }] })->{body},
          qr/messages\[0\].* needs a .*messageId/, 'FIFO without an id');

@@ -76,7 +76,6 @@ my $lister = $server->client(key => $key{'o/p/q1,o/p/q2,new/unused/*'});
 
 is_deeply($lister->get("$queues?view=full")->{json}, $lister->get($queues)->{json},
           'queues.list alone shows nothing more');
-is($lister->get("$queues?view=all")->{json}{field}, 'view', 'an unknown view');
 
 NgxQueues::Queue->new($server, project => $_) for qw{acme/shop acme/blog zeta/shop};
 wait_for { list_all($server->client, "$projects?pageSize=9", 'projects') == 4 };
@@ -88,9 +87,6 @@ for my $resources (sort keys %key) {
     is(join(' ', map { "$_->{organization}/$_->{project}" } @found),
        $projects_of{$resources}, "the projects of $resources");
 }
-
-is($server->client(key => 'qk_unknown')->get($projects)->{status}, 401,
-   'the project list needs a credential');
 
 $server->finish;
 

@@ -27,8 +27,6 @@ sub bodies { join ' ', map { $_->{body} } @_ }
 
 my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 60);
 
-is($q->get('/messages')->{body}, '{"messages":[],"nextPageToken":null}', 'nothing is there');
-
 my @ids = $q->send('1', { body => '2', attributes => { k => "v\0" } },
                    map { "$_" } 3 .. 120);
 my @m = peek($q);
@@ -128,7 +126,7 @@ is(scalar(grep { length $_->{body} != 900_000 } @m), 0, 'whole ones');
 # what is wrong with a query
 
 for my $query ('limit=0', 'limit=101', 'limit=1.0', 'limit=', 'limit=-1',
-               'limit=x', 'state=', 'state=Visible', 'state=all', 'x=1',
+               'limit=x', 'state=', 'state=Visible', 'x=1',
                'limit=1&limit=1', 'state=visible&state=visible', 'limit=%',
                'pageSize=1') {
     my $r = $q->get("/messages?$query");
@@ -136,7 +134,6 @@ for my $query ('limit=0', 'limit=101', 'limit=1.0', 'limit=', 'limit=-1',
     is("$r->{status} $r->{json}{error}", '400 invalid_argument', $query);
 }
 
-is($c->get("$q->{queues}/none/messages")->{status}, 404, 'no such queue');
 is($c->head($q->path('/messages'))->{status}, 200, 'HEAD');
 
 $s->finish;

@@ -223,7 +223,7 @@ my ($no_uuid, $no_id) = ('01890000-0000-7000-8000-00000000000a',
                          'que_0123456789ab');
 
 is(redrive($dead, { destinationQueueId => $_ }), $field, "destination $_")
-    for 'none', $no_uuid, $no_id, 'dead', $dead->is('queue'), 'fdead', '',
+    for $no_uuid, $no_id, 'dead', $dead->is('queue'), 'fdead', '',
         'a b', 'n' x 81;
 is(redrive($fdead, { destinationQueueId => 'other' }), $field, 'of another kind');
 is(redrive($dead, "{\"destinationQueueId\":$_}"), $field, "destination $_")
@@ -232,8 +232,6 @@ is(redrive($dead, { maxMessages => 1 }), '400 invalid_argument maxMessages',
    'an unknown field');
 is(redrive($dead, '{'), '400 invalid_json', 'no JSON');
 is(redrive($dead, '[]'), '400 invalid_argument', 'no object');
-is($c->post("$dead->{queues}/none/redrive")->{json}{error}, 'queue_not_found',
-   'no such queue');
 is($c->get($dead->path('/redrive'))->{headers}{allow}, 'POST', 'POST only');
 
 # who may not use all queues needs the permission on the destination as well

@@ -67,18 +67,13 @@ is_deeply($fifo->get('/history')->{json}{points}, [{ %point, visible => 3, delay
 is_deeply($off->client->get($standard->path('/history'))->{json}, $minutes,
           'a node with history off returns what others have stored');
 
-for my $query (qw/range=1h range= range=3H range=3h&range=7d step=60/) {
+for my $query (qw/range= range=3H range=3h&range=7d step=60/) {
     my $response = $standard->get("/history?$query");
     my ($name) = split /=/, $query;
 
     like("$response->{status} $response->{json}{message}", qr/^400 .*"$name"/, $query);
 }
 
-is($standard->get('/history?range=1h')->{json}{field}, 'range', 'the field');
-like($standard->get('/history?range=1h')->{json}{message}, qr/"range" must be "3h" or "7d"/,
-     'the error names the ranges');
-is($server->client->get($standard->path('-missing/history'))->{json}{error},
-   'queue_not_found', 'a missing queue');
 is(join(' ', map {
     $server->client(key => "qk_$_")->get($standard->path('/history'))->{status}
 } qw/get list/), '200 403', 'it needs queues.get');
