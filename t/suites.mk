@@ -46,16 +46,18 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     backlog/cleanup backlog/read backlog/send \
     cli/doctor cli/story \
     config/config config/locations config/parameters config/project_limit \
-    config/reload dashboard/page docs/links docs/log_lines docs/settings \
+    config/reload dashboard/page directives/* \
+    docs/links docs/log_lines docs/settings \
     engine/queue/delivery engine/queue/functions \
     enqueue/copy enqueue/enqueue enqueue/fallback \
     enqueue/groups enqueue/mirror enqueue/request enqueue/unwrap enqueue/verify \
-    gates/limits gates/reconnect \
+    gates/gate_routes gates/limits gates/reconnect \
     http/body_limits http/cors \
     pubsub/ack pubsub/dead_letter pubsub/filter pubsub/ordering pubsub/publish \
     pubsub/push pubsub/snapshots \
     push/groups push/headers push/location_request push/on push/push push/raw \
-    push/subscriptions push/raw_settings \
+    push/subscriptions push/subscription_routes push/raw_settings \
+    push/signed_location \
     queen/dlq queen/metrics queen/tx queen/walkthrough \
     queues/dead_letters queues/deduplication queues/failing_jobs \
     queues/failure_reasons queues/fifo \
@@ -63,10 +65,10 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     queues/finished queues/priorities queues/pause queues/peek \
     queues/queues queues/receipts queues/receive queues/receive_ack \
     queues/redrive queues/retries queues/schedule queues/send queues/send_calls \
-    queues/starvation queues/visibility queues/waiters \
+    queues/starvation queues/visibility queues/waiters queues/*_routes \
     redis/cluster_coalescing redis/failover redis/full redis/modes redis/tls \
     replies/pull replies/push schedule/runs schedule/setting \
-    source/build source/format \
+    source/build source/format source/*_blocks \
     sqs/interfaces sqs/queues sqs/receipts sqs/signature)
 
 # With REDIS=cluster or REDIS=sentinel, "make test" runs the API tests, except
@@ -77,7 +79,8 @@ QUICK_TESTS := $(filter-out $(call tests,pubsub/damage queen/damage \
     queen/faults queen/limits push/headers push/subscription_secrets) \
     $(TOOL_TESTS) $(SLOW_TESTS), \
     $(filter $(patsubst %,t/%/%,admin queues queen pubsub push sqs) \
-             t/replies/nodes.t t/gates/limits.t t/gates/nodes.t,$(ALL_TESTS)))
+             t/replies/nodes.t t/gates/limits.t t/gates/nodes.t \
+             t/gates/gate_routes.t,$(ALL_TESTS)))
 endif
 
 # "make cluster-test" runs this sample on a cluster. On the newer server it adds
