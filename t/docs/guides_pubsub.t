@@ -21,6 +21,7 @@ use NgxQueues::Metrics;
 use NgxQueues::Process qw/slurp gone reap free_port/;
 use NgxQueues::Programs qw/done is_done await_first_job busy $START_SECONDS/;
 use NgxQueues::Pubsub;
+use NgxQueues::Relay;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
@@ -306,6 +307,49 @@ $programs->told($proxy, 'PUBSUB_URL', [qw/publisher subscriber/],
     $p->topic($_[0]);
     $p->sub($_[0], $_[0]);
 });
+
+# Each kind of request is repeated after a 500.
+
+sub retries_ok {
+    my ($relay, $language, $verb) = @_;
+
+    my $failed = $relay->take;
+
+    $relay->reject($failed, 500);
+
+    my $retry = $relay->take;
+
+    like("$failed->{path} $retry->{path}", qr/:$verb\b.*:$verb\b/,
+         "$language: $verb is retried after a 500");
+
+    return $retry;
+}
+
+for my $language (@languages) {
+    my $name = "retry-$language";
+    my $relay = NgxQueues::Relay->new($s);
+    my %env = (PUBSUB_URL => $relay->url, DONE => "$dir/$name", DEADLINE => 600);
+
+    $p->topic($name);
+    $p->sub($name, $name, ackDeadlineSeconds => 600);
+
+    my $run = $programs->start('publisher', $language, \%env, $name);
+
+    $programs->feed($run, orders(1, 10));
+    $relay->lose(retries_ok($relay, $language, 'publish'), 'truncated');
+    $relay->pass($relay->take);
+    $programs->fed($run);
+    $programs->ends($run);
+
+    $run = $programs->start('subscriber', $language, \%env, $name);
+    $relay->pass(retries_ok($relay, $language, $_))
+        for qw/pull modifyAckDeadline acknowledge/;
+
+    my $next = $relay->take;
+
+    like($next->{path}, qr/:pull\b/, 'the subscriber continues');
+    $programs->ends($run, 'TERM');
+}
 
 $s->finish;
 done_testing;

@@ -26,7 +26,7 @@ type message struct {
 
 var client = &http.Client{Timeout: 10 * time.Second}
 
-// Retries 429, 503 and connection errors with backoff, waiting at least for
+// Retries 429, 5xx and connection errors with backoff, waiting at least for
 // Retry-After (at most a minute).
 func post(path string, body, answer interface{}) error {
 	text, err := json.Marshal(body)
@@ -46,7 +46,7 @@ func post(path string, body, answer interface{}) error {
 			switch code := response.StatusCode; {
 			case code < 300:
 				err = json.NewDecoder(response.Body).Decode(answer)
-			case code != 429 && code != 503:
+			case code != 429 && code < 500:
 				response.Body.Close()
 				return fmt.Errorf("%s: %s", path, response.Status)
 			default:

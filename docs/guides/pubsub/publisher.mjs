@@ -25,7 +25,7 @@ const topic = `projects/${projectId}/topics/${process.argv[2]}`
 let messages = []
 
 async function publish() {
-  // The client retries UNAVAILABLE (503) for a minute. That can publish a message
+  // The client retries 429 and 5xx for a minute. That can publish a message
   // twice, so the id attribute lets subscribers recognize the copy.
   if (messages.length > 0) await publisher.publish({ topic, messages })
   messages = []

@@ -4,6 +4,7 @@
 #   python3 publisher.py orders < lines
 
 import base64
+import http.client
 import json
 import os
 import random
@@ -16,7 +17,7 @@ import uuid
 TOPIC = f"projects/{os.environ['PROJECT_ID']}/topics/{sys.argv[1]}"
 
 
-# Retries 429, 503 and connection errors with backoff, waiting at least for
+# Retries 429, 5xx and connection errors with backoff, waiting at least for
 # Retry-After (at most a minute).
 def post(path, body):
     request = urllib.request.Request(
@@ -29,12 +30,12 @@ def post(path, body):
             with urllib.request.urlopen(request, timeout=10) as response:
                 return json.load(response)
         except urllib.error.HTTPError as error:
-            if error.code not in (429, 503):
+            if error.code != 429 and error.code < 500:
                 raise
             after = error.headers.get("Retry-After", "")
             if after.isdecimal():                              # else a date, of a proxy
                 pause = max(pause, min(float(after), 60))
-        except (OSError, ValueError):
+        except (OSError, ValueError, http.client.HTTPException):
             pass                                   # no answer, or a part of one
         time.sleep(pause)
         attempt += 1

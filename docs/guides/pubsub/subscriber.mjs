@@ -33,8 +33,13 @@ for (const signal of ["SIGTERM", "SIGINT"]) {
   })
 }
 
+// 429 and 5xx. By default, the client retries acks and extensions only after a 503.
+const transient = [4, 8, 13, 14] // DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, INTERNAL, UNAVAILABLE
+const retry = { retryCodes: transient }
+
 const extend = (ackIds, ackDeadlineSeconds) =>
-  ackIds.length > 0 && subscriber.modifyAckDeadline({ subscription, ackIds, ackDeadlineSeconds })
+  ackIds.length > 0 &&
+  subscriber.modifyAckDeadline({ subscription, ackIds, ackDeadlineSeconds }, { retry })
 
 // Delivery is at least once, so skip ids that are already done. Here one line in a
 // file is both the work and its record. With a database, do both in one
@@ -80,9 +85,7 @@ async function handleAll(received) {
 }
 
 const acknowledge = (ackIds) =>
-  ackIds.length > 0 && subscriber.acknowledge({ subscription, ackIds })
-
-const transient = [4, 8, 14] // DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, UNAVAILABLE
+  ackIds.length > 0 && subscriber.acknowledge({ subscription, ackIds }, { retry })
 
 for (let failures = 0; !stopping; ) {
   try {

@@ -40,7 +40,7 @@ type popped struct {
 
 var lease = 30 // seconds
 
-// Retries 429, 503 and connection errors with backoff, waiting at least for
+// Retries 429, 5xx and connection errors with backoff, waiting at least for
 // Retry-After (at most a minute), until the context ends.
 func call(ctx context.Context, timeout time.Duration, method, path string,
 	body, answer interface{}) error {
@@ -86,7 +86,7 @@ func once(ctx context.Context, timeout time.Duration, method, path string, text 
 	}
 	// 0 of a date, as some proxies have it
 	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
-	return response.StatusCode == 429 || response.StatusCode == 503,
+	return response.StatusCode == 429 || response.StatusCode >= 500,
 		math.Min(float64(seconds), 60), fmt.Errorf("%s: %s", path, response.Status)
 }
 

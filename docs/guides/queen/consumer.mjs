@@ -14,7 +14,7 @@ const lease = Number(process.env.LEASE ?? 30) // seconds
 const stop = new AbortController()
 for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => stop.abort())
 
-// Retries 429, 503 and connection errors with backoff, waiting at least for
+// Retries 429, 5xx and connection errors with backoff, waiting at least for
 // Retry-After (at most a minute). During shutdown, it gives up after three retries.
 async function call(method, path, body, timeout = 10, signals = []) {
   for (let attempt = 0; ; attempt++) {
@@ -35,7 +35,7 @@ async function call(method, path, body, timeout = 10, signals = []) {
     } catch (error) {
       status = undefined // no response, or an incomplete one
     }
-    if (status !== undefined && status !== 429 && status !== 503) {
+    if (status !== undefined && status !== 429 && status < 500) {
       throw new Error(`${path}: ${status}`)
     }
     if (stop.signal.aborted && (signals.length > 0 || attempt >= 3)) {

@@ -40,7 +40,7 @@ signal.signal(signal.SIGTERM, stop)
 signal.signal(signal.SIGINT, stop)
 
 
-# Retries 429, 503 and connection errors with backoff, waiting at least for
+# Retries 429, 5xx and connection errors with backoff, waiting at least for
 # Retry-After (at most a minute). During shutdown, it gives up after three retries.
 def call(method, path, body=None, timeout=10):
     request = urllib.request.Request(
@@ -53,7 +53,7 @@ def call(method, path, body=None, timeout=10):
             with urllib.request.urlopen(request, timeout=timeout) as response:
                 return None if response.status == 204 else json.load(response)
         except urllib.error.HTTPError as error:
-            if error.code not in (429, 503):
+            if error.code != 429 and error.code < 500:
                 raise
             after = error.headers.get("Retry-After", "")
             if after.isdecimal():                              # else a date, of a proxy
