@@ -268,7 +268,7 @@ paths:
       x-permission: queues.messages.send
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
-        - {name: delaySeconds, in: query, description: 'For messages without their own delay. Ignored in a FIFO queue, and if it is too long for the retention.', schema: {type: integer, minimum: 0, maximum: 34560000}}
+        - {name: delaySeconds, in: query, description: 'For messages without their own delay. Ignored in a FIFO queue, and if it is too long for the retention; nginx then logs a warning.', schema: {type: integer, minimum: 0, maximum: 34560000}}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/SendRequest'}}}
