@@ -26,11 +26,12 @@ sub as_shell {
     my ($file) = $block->{text} =~ m{\A// (\S+)\n};
 
     return "cat > $file <<'END'\n$block->{text}END\n" if $file;
-    return $block->{text} =~ s{http://127\.0\.0\.1:8080}{$server->url}ger;
+    return $block->{text};
 }
 
 mkdir "$home/run";
-spurt("$home/run/key", $server->key);
+spurt("$home/run/env", sprintf 'export QUEUES_PROJECT=acme/shop QUEUES_URL=%s QUEUES_KEY=%s',
+      $server->url, $server->key);
 symlink "$top/src", "$home/src";
 
 my $output = script_ok('the commands work', $home,

@@ -23,13 +23,13 @@ my $script = join '', map {
     $_->{text} =~ /\A# (\S+\.py)\n/ ? "cat > $1 <<'END'\n$_->{text}END\n" : $_->{text}
 } grep { $_->{kind} ne 'text' } @blocks;
 
-$script =~ s{http://127\.0\.0\.1:8080}{$server->url}e;
 $script =~ s{python3 -m venv}{/usr/bin/python3 -m venv --without-pip --system-site-packages};
 $script =~ s{pip install\K}{ --no-index};
 
 mkdir "$home/run";
 symlink "$NgxQueues::Process::top/src", "$home/src";
-spurt("$home/run/key", $server->key);
+spurt("$home/run/env", sprintf 'export QUEUES_PROJECT=acme/shop QUEUES_URL=%s QUEUES_KEY=%s',
+      $server->url, $server->key);
 
 my $output = script_ok('the commands work', $home, $script . <<'END');
 python3 - "$QUEUES_URL/gone" <<'PYTHON' || :
