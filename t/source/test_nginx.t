@@ -47,5 +47,8 @@ local $ENV{PERL5LIB} = join ':', "$dir/installed/lib", $ENV{PERL5LIB} // ();
 is(selected(''), "$dir/installed/lib", 'an installed one replaces the reader');
 is(selected("TEST_NGINX=$dir/checkout"), "$dir/checkout/lib",
    'TEST_NGINX replaces both');
+like(selected("TEST_NGINX=$dir"), qr/is not a checkout of Test::Nginx/, 'a wrong TEST_NGINX');
+like(`make -C $top -n -o $top/build/ngx_queues_module.so -o queuectl test 2>&1`,
+     qr{Test::Nginx: \Q$dir\E/installed/lib}, '"make test" names it');
 
 done_testing;
