@@ -59,6 +59,7 @@ RUN apt-get update \
     && ln -s /var/lib/ngx_queues /guides/run
 
 COPY --chown=33:33 docs /guides/docs
+COPY --chown=33:33 src/clients/python /guides/src/clients/python
 
 USER 33:33
 WORKDIR /guides
@@ -66,6 +67,9 @@ ENV HOME=/guides
 
 STOPSIGNAL SIGHUP
 HEALTHCHECK NONE
+
+# run/ is a volume, so the image itself cannot have run/env.
+ENTRYPOINT ["sh", "-ec", "cp /guides/docs/examples/env.sh /guides/run/env; exec queues-entrypoint \"$@\"", "sh"]
 CMD ["bash"]
 
 # The last stage is the default one.
