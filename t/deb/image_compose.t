@@ -12,7 +12,8 @@ use Test::More;
 use NgxQueues::Client;
 use NgxQueues::Dns;
 use NgxQueues::Docs qw/blocks block/;
-use NgxQueues::Docs::Features qw/shell_setup inbox_conf/;
+use NgxQueues::Docs::Features 'inbox_conf';
+use NgxQueues::Docs::Guides ();
 use NgxQueues::Endpoint;
 use NgxQueues::Image qw/start result output compose_services/;
 use NgxQueues::Process qw/children spurt slurp/;
@@ -169,9 +170,7 @@ sub configure {
 sub commands {
     my ($guide) = @_;
 
-    return grep { !/^make run$/m }
-           map { $_->{kind} eq 'sh' ? $_->{text} =~ s/^make queuectl.*//mr : () }
-           blocks($guide);
+    return map { $_->{kind} eq 'sh' ? $_->{text} : () } blocks($guide);
 }
 
 sub in_shell {
@@ -180,17 +179,20 @@ sub in_shell {
     return succeed($shell, 'shell', 'bash', '-ec', join '', @commands);
 }
 
-my $out = in_shell(grep { !/:800[05]/ } commands('README.md'));
+my ($setup) = commands('docs/quickstart.md');
+my ($readme) = NgxQueues::Docs::Guides::readme_parts();
+my $out = in_shell(map { $_->{kind} eq 'sh' ? $_->{text} : () } @$readme);
 
-like($out, qr/"Hello, world".*"ok":true.*worker: mailbox full/s, "the README's commands");
+like($out, qr/"Hello, world".*"ok":true.*worker: welcome: .*mailbox full/s,
+     "the README's commands");
 unlike($out, qr/"error"/, 'all succeed');
 
 configure(block('docs/jobs/scheduling.md', qr/queues_schedule nightly/));
-unlike(in_shell(shell_setup(), commands("docs/$_.md")), qr/^\{"error"/m,
+unlike(in_shell($setup, commands("docs/$_.md")), qr/^\{"error"/m,
        "no request of $_.md fails")
     for qw{guides/queues guides/queen},
         map { "jobs/$_" } qw/scheduling duplicates retries dead-letters tenants ordering/;
-unlike(in_shell(shell_setup(), grep { !/thumbnails/ } commands('docs/jobs/worker.md')),
+unlike(in_shell($setup, grep { !/thumbnails/ } commands('docs/jobs/worker.md')),
        qr/^\{"error"/m, 'no request of jobs/worker.md fails');
 
 configure(inbox_conf());
@@ -207,7 +209,7 @@ configure("$signature\n" . inbox_conf() =~ s/location \/webhooks \{.*?\}/$locati
 like(in_shell(@try), qr/^Stripe-Signature: t=.*invoice\.paid/ms,
      'the verified inbox, with its secret in run/');
 
-like(in_shell(shell_setup(), (commands('docs/guides/webhooks.md'))[0, 1], 'wait'),
+like(in_shell($setup, (commands('docs/guides/webhooks.md'))[0, 1], 'wait'),
      qr/^EZGH-Signature: t=/mi, 'a subscription delivers to localhost');
 
 configure(block('docs/guides/replies.md', qr/queues_push_target renderer/));

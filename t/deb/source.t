@@ -1,7 +1,8 @@
 #!/usr/bin/perl
 
 # A first run in a minimal Debian: install git and make, clone the current
-# commit, "make run", then send, receive and acknowledge a message on disk.
+# commit, "make run", then send, receive and acknowledge a message on disk, and
+# run the README's worker.
 # "make distro-test" creates the root and runs this file.
 
 use strict;
@@ -10,6 +11,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Client;
+use NgxQueues::Docs::Guides ();
 use NgxQueues::Process qw/free_port temp_dir/;
 use NgxQueues::Root;
 
@@ -48,6 +50,13 @@ is($message->{body}, 'hello' x 200, 'send and receive');
 ok($client->post('/v1/receipts/ack',
                  { receiptHandles => [$message->{receiptHandle}] })
    ->{json}{results}[0]{ok}, 'acknowledge');
+
+my ($readme) = NgxQueues::Docs::Guides::readme_parts();
+my ($worker) = grep { $_->{text} =~ /^from ngx_queues/m } @$readme;
+
+is($root->run("set -e; cd ngx_queues; . run/env\n$worker->{text}"), 0,
+   "the README's worker needs nothing else") or diag($root->out);
+like($root->out, qr/Welcome, user 8.*worker: welcome:/s, 'and queuectl shows its failure');
 
 if (my $target = $ENV{DISTRO_TARGET}) {
     is($root->run("cd ngx_queues && make $target", 3600), 0, "make $target");

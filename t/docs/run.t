@@ -3,7 +3,7 @@
 # "make run", and the commands of README.md and the guides against it: queues.md,
 # worker.md, retries.md, dead-letters.md, scheduling.md, keys.md, duplicates.md,
 # tenants.md, ordering.md, webhooks.md, enqueue.md, providers.md, replies.md, gates.md,
-# results.md, pubsub.md and queen.md. Only ports change.
+# results.md, pubsub.md, queen.md and quickstart.md. Only ports change.
 # t/docs/guides_sqs.t has the SQS guide.
 
 use strict;
@@ -25,11 +25,12 @@ my $top = $NgxQueues::Process::top;
 my $guides = NgxQueues::Docs::Guides->new;
 my %port = $guides->ports;
 my ($shell, $dir) = ($guides->shell, $guides->dir);
-my ($start) = NgxQueues::Docs::blocks('README.md');
+my ($start) = grep { $_->{kind} eq 'sh' } NgxQueues::Docs::blocks('README.md');
 
 system('cp', '-r', "$top/docs", $dir) == 0 or die "cp: $?";
+symlink "$top/src", "$dir/src" or die "symlink: $!\n";
 
-like($start->{text}, qr/^make run$/m, 'the README starts with make run');
+like($start->{text}, qr/\Amake run\b/, 'the README starts with make run');
 
 my ($sanitizer, $prefix) = sanitizer_env();
 my %env = (
@@ -70,6 +71,11 @@ my $export = "export PUBSUB_EMULATOR_HOST=127.0.0.1:$port{8085}";
 ok(wait_for(sub { slurp("$dir/out") =~ /\Q$export\E$/m }, 20),
    "it prints the variable for Google's client");
 unlike(slurp("$dir/run/error.log"), qr/\[warn\]/, 'it starts without a warning');
+
+my ($first_queue) = slurp("$dir/out") =~ /another terminal:\n\n(.*?)\n\n/s;
+
+like(($shell->run("cd /\n$first_queue"))[0]{out}, qr/"name":"first"/,
+     'the printed commands work in any directory');
 
 $guides->follow_all(folder => "$dir/run/http.d",
                     master => 0 + slurp("$dir/run/nginx.pid"));

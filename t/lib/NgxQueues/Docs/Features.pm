@@ -17,7 +17,7 @@ my $top = $NgxQueues::Process::top;
 # NgxQueues::Docs::Guides follows these pages.
 
 my @followed = (
-    'README.md',
+    'README.md', 'docs/quickstart.md',
     (map { "docs/guides/$_.md" } qw/queues webhooks enqueue providers/),
     map { "docs/jobs/$_.md" }
         qw/worker retries dead-letters scheduling keys duplicates tenants ordering results/,
@@ -48,13 +48,9 @@ my %server = ();
 
 sub rules { return { elsewhere => \@elsewhere, before => \%before, server => \%server } }
 
-# Returns the quickstart's lines that define $P, $R, api and take.
+# Returns the text of run/env, which defines $P, $R, api and take.
 
-sub shell_setup {
-    my ($setup) = slurp("$top/docs/quickstart.md") =~ /^```sh\n(.*?)^```$/ms;
-
-    return $setup;
-}
+sub shell_setup { return slurp("$top/docs/examples/env.sh") }
 
 sub inbox_conf { return slurp("$top/docs/examples/inbox.conf") }
 

@@ -42,7 +42,7 @@ sub new {
     symlink "$top/build/client/node_modules", $shell->dir . '/work/node_modules';
 
     return bless { shell => $shell, ports => {
-        map { $_ => free_port() } 3000, 3001, 3005, 3006, 8000 .. 8003, 8005, 8006,
+        map { $_ => free_port() } 3000, 3001, 3006, 3007, 8000 .. 8003, 8006, 8007,
                                   8080, 8081, 8085, 9324
     } }, $class;
 }
@@ -106,6 +106,7 @@ sub follow_all {
 
     @$self{ keys %broker } = values %broker;
 
+    $self->follow(blocks('docs/quickstart.md'));
     $self->after_quickstart(blocks('docs/guides/queen.md'));
     $self->$_ for qw/jobs readme pubsub webhooks enqueue stripe replies gates/;
 
@@ -203,8 +204,9 @@ sub jobs {
 sub readme_parts {
     my @parts = [];
 
-    for my $block (grep { $_->{text} !~ /^make run$/m } blocks('README.md')) {
-        push @parts, [] if $block->{kind} eq 'sh' && $block->{text} =~ /:800[05]/;
+    for my $block (grep { $_->{text} !~ /^make run\b/m } blocks('README.md')) {
+        $block->{text} =~ s/^sleep \d+ +# until both jobs .*\n/await_worker('signups', 1)/me;
+        push @parts, [] if $block->{kind} eq 'sh' && $block->{text} =~ /:800[07]/;
         push @{ $parts[-1] }, $block;
     }
 
@@ -384,7 +386,7 @@ sub gates {
     my $page = 'docs/guides/gates.md';
     my @readme = without_sleeps('app', 2, @{ (readme_parts())[-1] });
 
-    $self->configure(block('README.md', qr/^queues_gate/));
+    $self->configure(block('README.md', qr/\Aqueues_gate/));
     $self->after_quickstart(@readme);
 
     $self->configure(block($page, qr/^queues_gate/));
