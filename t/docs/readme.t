@@ -53,7 +53,7 @@ my $gate = '/v1/organizations/acme/projects/shop/gates/site';
 ok(wait_for(sub { $server->client->get($gate)->{json}{counts}{running} }),
    'another request takes a slot');
 $app->release('page', always => 1);
-is($request->result->{body}, 'a page', "and gets the application's response");
+is(($site->wait_all([$request], 60))[0]{body}, 'a page', "and gets the application's response");
 
 $server->finish;
 

@@ -106,6 +106,12 @@ sub follow_all {
 
     @$self{ keys %broker } = values %broker;
 
+    # Unlike "make run", a package installation copies this file unchanged.
+
+    my $env = $self->dir . '/run/env';
+
+    spurt($env, slurp($env) =~ s/:8080\b/:$self->{ports}{8080}/r);
+
     $self->follow(blocks('docs/quickstart.md'));
     $self->after_quickstart(blocks('docs/guides/queen.md'));
     $self->$_ for qw/jobs readme pubsub webhooks enqueue stripe replies gates/;
