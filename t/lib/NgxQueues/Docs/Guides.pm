@@ -141,14 +141,15 @@ sub client {
     return NgxQueues::Client->new(port => $self->{ports}{$port}, %options);
 }
 
-# A reader waits for a worker before looking at the result.
+# A reader waits for a worker before looking at the result. The queue may not
+# exist yet, and "jq -e" of version 1.6 succeeds without input.
 
 sub await_worker {
     my ($queue, $acknowledged) = @_;
 
     return <<"END";
 until queuectl queues get $queue --json \\
-      | jq -e '.counts.retrying == 1 and .totals.acknowledged == $acknowledged'; do
+      | jq '.counts.retrying == 1 and .totals.acknowledged == $acknowledged' | grep true; do
     sleep 0.1
 done
 END
