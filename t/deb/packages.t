@@ -9,6 +9,7 @@ use warnings;
 use File::Basename;
 use Test::More;
 
+use NgxQueues::Docs 'block';
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Root;
 use NgxQueues::Wait;
@@ -166,25 +167,30 @@ for my $path (section($installation) =~ m{`(/(?:usr|etc)/[^`]+)`}g,
 
 like(sh('queuectl --version'), qr/^queuectl \Q$version\E /, 'queuectl');
 
-# set up, and try
+# the setup for the guides, whose commands t/docs/guides_packaged.t runs
 
-page('Configure', $_) for 0, 1;
+my ($keys, $redis_settings, $doctor) =
+    map { block('docs/deploy.md', $_) } qr/keys create admin/, qr/appendonly/, qr/doctor/;
+
+sh("set -e; $keys");
+sh(join ' && ', lines('Follow the guides', 0));
 is(said('stat -c "%U %a" /etc/nginx/queues.* ~/queues.key'),
    join("\n", ('root 600') x 3), 'who can read the secrets');
 have('new', 1, 'it has been reloaded');
 sh('until redis-cli function list | grep -q ngxq_; do sleep 0.2; done');
-like(page('Configure', 2), qr/^hello$/m, 'a message goes through');
 
-is($root->run(lines('Configure', 3)) >> 8, 1, "doctor rejects Debian's redis.conf");
+is($root->run($doctor) >> 8, 1, "doctor rejects Debian's redis.conf");
 
 my $advice = $root->out;
 
 is(join(' ', $advice =~ /^(?:warn|error): (\w+)/mg), 'no_aof no_maxmemory',
-   'for the reasons that the page gives');
+   'for the settings that deploy.md changes');
 like($advice, qr/"\Q$_\E/i, "the page follows its advice: $_")
-    for map { /^redis-cli (config [a-z ]*[a-z])/ } lines('Configure', 4);
-like(page('Configure', 4), qr/^No problems found\.\n\z/m, 'doctor accepts the result');
+    for $redis_settings =~ /^ *redis-cli (config [a-z ]*[a-z])/mg;
+like(sh("set -e; $redis_settings$doctor"), qr/^No problems found\.\n\z/m,
+     'doctor accepts the result');
 
+sh('queuectl queues create first');
 sh('queuectl send first durable');
 sh('service redis-server restart');
 like(sh('until queuectl doctor; do sleep 0.2; done'), qr/^No problems found/m,
@@ -196,7 +202,7 @@ is(sh('queuectl receive first --ack --raw'), "durable\n", 'which keeps messages'
 my $example = slurp("$top/docs/examples/inbox.conf");
 
 sh("cat > /etc/nginx/conf.d/inbox.conf <<'END'\n${example}END");
-sh(q{sed -i 's/^# queues_backlog /queues_backlog /' /etc/nginx/conf.d/queues.conf});
+sh(q{sed -i 's/^# queues_backlog /queues_backlog /' /etc/nginx/conf.d/guides.conf});
 unlike(sh('nginx -t && service nginx reload'), qr/\[warn\]/, 'no warning');
 have('new', 1, 'it has been reloaded with the example');
 
@@ -223,23 +229,20 @@ sh("for n in {1..8}; do seq \$n 25000 | base64 -w0 | tee -a sent | $long send lo
 like(said('stat -c "%U %a" /var/lib/nginx/queues/acme/long/*/* | uniq'),
      qr/\Awww-data 600\z/, "a long backlog is on disk, for the workers' user only");
 
-# the setup for the guides, whose commands t/docs/guides_packaged.t runs
+# what the guides need
 
-sh(join ' && ', lines('Follow the guides', 0));
-have('new', 1, 'it has been reloaded for the guides');
 is(said('cd ~/guides && find docs/guides -type f | LC_ALL=C sort'),
    join("\n", sort map { s{^\Q$top/}{}r } grep { -f } glob "$top/docs/guides/{,*/}*"),
    'the guides have their programs');
 is(sh('cat ~/guides/docs/examples/inbox.conf'), $example, 'and the example inbox');
+sh('cd ~/guides && . run/env && PYTHONPATH=src/clients/python python3 -B -c '
+   . q{'import ngx_queues; ngx_queues.Queue("emails").send("welcome")'});
 
 like(sh(<<'END'), qr/^grpc-status: 0\s*$/m, 'a topic is created over gRPC');
 printf '\0\0\0\0\035\n\033projects/shop/topics/orders' | curl -sS -D - \
     -o /dev/null --http2-prior-knowledge -H 'Content-Type: application/grpc' \
     --data-binary @- http://127.0.0.1:8085/google.pubsub.v1.Publisher/CreateTopic
 END
-
-page('Follow the guides', 1);
-have('new', 1, 'it has been reloaded without them');
 
 # another version: the code is that of the process
 
@@ -279,6 +282,7 @@ sh('nginx -t');
 
 # remove
 
+page('Follow the guides', 1);
 page('Remove', 0);
 have('none', 1, 'nginx has no module any more');
 sh('service nginx restart');

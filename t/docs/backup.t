@@ -18,18 +18,14 @@ use NgxQueues::Process qw/slurp spawn reap/;
 use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
-my $e = NgxQueues::Example->new('one-server', systemctl => 1);
+my $e = NgxQueues::Example->new('debian', systemctl => 1);
 my $url = 'http://127.0.0.1:8080/v1';
 my $P = "$url/organizations/acme/projects/shop";
 my $backups = "$e->{dir}/var/backups/queues";
 my $backlog = "$e->{dir}/var/lib/nginx/queues";
 
 $e->{replace}{'# queues_backlog    * disk'} = 'queues_backlog * disk after=0';
-$e->{systemctl} = 0;
-$e->sh('Set up');
-$e->{systemctl} = 1;
-$e->redis('redis.conf', ping => ['-s', "$e->{dir}/run/redis/redis.sock"]);
-$e->nginx('nginx.conf');
+$e->start_broker;
 
 my @key = ('-H', 'Authorization: Bearer ' . $e->set('KEY'));
 

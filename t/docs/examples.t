@@ -31,11 +31,11 @@ sub by_socket { (ping => ['-s', "$_[0]{dir}/run/redis/redis.sock"]) }
 # Returns once $count long polls wait on the given nodes together.
 
 sub waiting {
-    my ($e, $count, @nodes) = @_;
+    my ($e, $count, $port, @nodes) = @_;
 
     my @metrics = map {
         NgxQueues::Metrics->new(NgxQueues::Client->new(
-            port => $e->port(8081, $_), key => $e->set('KEY')))
+            port => $e->port($port, $_), key => $e->set('KEY')))
     } @nodes;
 
     wait_for {
@@ -43,22 +43,33 @@ sub waiting {
     } or die "$count receives do not wait\n";
 }
 
-subtest 'one-server' => sub {
-    my $e = NgxQueues::Example->new('one-server');
+my $access_logs = block('docs/monitoring.md', qr/^log_format queues/);
 
-    $e->sh('Set up');
-    $e->redis('redis.conf', by_socket($e));
-    $e->nginx('nginx.conf');
+sub round_trip {
+    my ($e, $url) = @_;
 
-    my $said = $e->sh('Try it');
+    my @key = bearer($e->set('KEY'));
 
-    like($said, qr/"status": ?"ok"/, 'it is well');
-    like($said, qr/"body": ?"hello"/, 'and gives what was sent');
-    like($said, qr{<QueueUrl>[^<]*/orders</QueueUrl>}, 'SQS lists the queue');
+    $e->curl("$url$P/queues", @key, body('{"name":"orders"}'));
+    $e->curl("$url$P/queues/orders/messages", @key, body('{"body":"hello"}'));
+
+    return is($e->curl("$url$P/queues/orders/messages/receive", @key, body('{}'))
+                  ->{json}{messages}[0]{body}, 'hello', 'sent and received');
+}
+
+subtest 'all four APIs' => sub {
+    my $e = NgxQueues::Example->new('debian');
+
+    $e->start_broker($access_logs);
 
     my $url = 'http://127.0.0.1:8080';
     my @key = bearer($e->set('KEY'));
 
+    is($e->curl("$url/healthz")->{json}{status}, 'ok', 'it is well');
+    round_trip($e, $url);
+    like($e->script('SQS', <<'END'), qr{<QueueUrl>[^<]*/orders<}, 'SQS lists the queue');
+curl -sS --aws-sigv4 aws:amz:us-east-1:sqs --user "admin:$SECRET" http://127.0.0.1:9324/ -d Action=ListQueues
+END
     is($e->curl("$url/v1/projects/shop/topics/orders", '-X', 'PUT', @key,
                 body('{}'))->{status}, 200, 'a topic');
     is($e->curl("$url/api/v1/push", @key,
@@ -69,9 +80,7 @@ subtest 'one-server' => sub {
        'not without a key');
     is($e->curl('http://127.0.0.1:9324/?Action=ListQueues')->{status}, 403,
        'SQS needs a signature');
-    is($e->curl("$url/healthz", @key)->{status}, 404,
-       'health is not for clients');
-    like($e->curl('http://127.0.0.1:8081/metrics')->{body},
+    like($e->curl("$url/metrics", @key)->{body},
          qr/^queues_messages_sent_total\{api="queen"\} 1$/m, 'metrics');
 
     like(slurp("$e->{dir}/var/log/nginx/queues.log")
@@ -97,11 +106,9 @@ subtest 'one-server' => sub {
 # the steps of docs/security.md, one after the other
 
 subtest 'a new secret and a new API key' => sub {
-    my $e = NgxQueues::Example->new('one-server');
+    my $e = NgxQueues::Example->new('debian');
 
-    $e->sh('Set up');
-    $e->redis('redis.conf', by_socket($e));
-    $e->nginx('nginx.conf');
+    $e->start_broker;
     $e->{systemctl} = 1;
 
     my $url = 'http://127.0.0.1:8080';
@@ -159,19 +166,16 @@ subtest 'a new secret and a new API key' => sub {
     $e->finish;
 };
 
-subtest 'tls-http2' => sub {
-    my $e = NgxQueues::Example->new('tls-http2');
+subtest 'the TLS server of security.md' => sub {
+    my $e = NgxQueues::Example->new('debian');
 
     # A busy machine cannot outpace the example's rate.
 
     $e->{replace}{'queue=200/s'} = 'queue=1/s';
     $e->certificate('etc/nginx/tls/fullchain.pem', 'etc/nginx/tls/privkey.pem',
                     'queues.example.com');
-    $e->sh('Set up');
-    $e->redis('../one-server/redis.conf', by_socket($e));
-    $e->nginx('nginx.conf');
-
-    like($e->sh('Try it'), qr/"body": ?"hello"/, 'sent and received');
+    $e->start_broker($access_logs . block('docs/security.md', qr/ssl http2/));
+    round_trip($e, 'https://queues.example.com');
 
     my $url = 'https://queues.example.com';
     my @key = bearer($e->set('KEY'));
@@ -189,7 +193,7 @@ subtest 'tls-http2' => sub {
                   body('{"waitSeconds":' . $_ . '}'))
     } 20, 20;
 
-    waiting($e, 2, 'nginx');
+    waiting($e, 2, 8080, 'nginx');
     $r = $e->curl("$url$P/queues/wait/messages", @key,
                   body('{"messages":[{"body":"a"},{"body":"b"}]}'));
     is($r->{status}, 201, 'a send');
@@ -200,16 +204,18 @@ subtest 'tls-http2' => sub {
     is(join(' ', sort map { $_->{body} } map { @{ $_->{json}{messages} || [] } } @got),
        'a b', 'both get theirs') or diag(map { $_->{said}, $_->{body} } @got);
 
-    ok((wait_for {
-        slurp("$e->{dir}/var/log/nginx/queues.log") =~ /"protocol":"HTTP\/2.0"/
-    } 5), 'the log says HTTP/2');
+    like($e->script('gRPC', <<'END'), qr/^grpc-status: 0\s*$/m, 'a topic is created over gRPC');
+printf '\0\0\0\0\035\n\033projects/shop/topics/orders' | curl -sS -D - -o /dev/null \
+    -H "Authorization: Bearer $KEY" -H 'Content-Type: application/grpc' \
+    --data-binary @- https://queues.example.com/google.pubsub.v1.Publisher/CreateTopic
+END
 
     $e->curl("$url$P/queues/none", @key);
     ok((wait_for {
         slurp("$e->{dir}/var/log/nginx/queues_errors.log")
             =~ /"error":"queue_not_found"/
     } 5), 'errors have a log of their own');
-    is($e->curl('http://127.0.0.1:8081/healthz')->{status}, 200, 'health');
+    is($e->curl("$url/healthz", @key)->{status}, 404, 'health is not for clients');
 
     is($e->curl("$url/dashboard/")->{status}, 403, 'the page is for within');
 
@@ -229,7 +235,7 @@ subtest 'two-hosts' => sub {
     $e->certificate('etc/nginx/tls/fullchain.pem', 'etc/nginx/tls/privkey.pem',
                     'queues.example.com');
     $e->sh('Set up');
-    $e->redis('../one-server/redis.conf', by_socket($e));
+    $e->redis('redis.conf', by_socket($e));
     $e->nginx('nginx.conf');
 
     my $said = $e->sh('Try it');
@@ -359,7 +365,7 @@ subtest 'several-nodes' => sub {
                   body('{"waitSeconds":20}'))
     } 1 .. 4;
 
-    waiting($e, 4, qw/node1 node2/);
+    waiting($e, 4, 8081, qw/node1 node2/);
     $e->kill('node1');
 
     for (7 .. 12) {
@@ -445,11 +451,15 @@ subtest 'systemd' => sub {
               =~ s{/usr/local/sbin/queues-backup}{$from/queues-backup}r);
     }
 
+    my ($worker) = block('docs/deploy.md', qr/^ExecStart/m) =~ /^(\[Unit\].*)^END$/ms;
+
+    spurt("$units/queues-worker.service", $worker =~ s{^ExecStart=\K\S+}{/bin/true}mr);
+
     my $out = "$units/out";
     my $status = reap(spawn({ out => $out, env => {
         SYSTEMD_UNIT_PATH => "$units:", SYSTEMD_LOG_LEVEL => 'warning',
     } }, 'systemd-analyze', 'verify', '--man=no', '--recursive-errors=no',
-        map { "$units/$_" } qw/nginx.service redis-server.service
+        map { "$units/$_" } qw/nginx.service redis-server.service queues-worker.service
                                queues-backup.service queues-backup.timer/), 60);
 
     is($status, 0, 'systemd takes the units');

@@ -35,9 +35,9 @@ mkdir $folder or die "$folder: $!\n";
 symlink $guides->dir, $shell->dir . '/home/guides' or die "symlink: $!\n";
 
 $guides->follow(map {
-    +{ %$_, text => $_->{text} =~ s{/usr/share/doc/[\w-]+/(?:docs)?}{$top/docs/}gr
-                               =~ s{/docs/ }{/docs }r }
-} grep { $_->{text} =~ m{keys create|debian/queues\.conf} } blocks('docs/install.md'));
+    +{ %$_, text => $_->{text} =~ s{/usr/share/doc/[\w-]+}{$top}gr }
+} grep { $_->{text} =~ /keys create (?:admin|guides)/ }
+  map { blocks("docs/$_") } qw/deploy.md install.md/);
 
 for my $file (glob "$folder/*.conf") {
     spurt($file, $shell->replaced($guides->with_ports(slurp($file)))
@@ -47,17 +47,15 @@ for my $file (glob "$folder/*.conf") {
 
 $server->start;
 
-# The installation ends with "queuectl doctor". Apply the fixes that it prints.
-
-$guides->follow(grep { $_->{text} =~ /^queuectl config/ } blocks('docs/install.md'));
+# Apply the fixes that "queuectl doctor" prints.
 
 my $doctor = 'unset QUEUES_URL QUEUES_KEY; '
-             . block('docs/install.md', qr/\Aqueuectl doctor$/);
+             . $guides->with_ports(block('docs/deploy.md', qr/^queuectl doctor$/m));
 my ($before) = $shell->run($doctor);
 
 ok(!$before->{ok}, "doctor rejects Debian's redis.conf");
 is(join(' ', $before->{out} =~ /^(?:warn|error): (\w+)/mg), 'no_aof no_maxmemory',
-   'for the reasons that the page gives') or diag($before->{out});
+   'for the settings that deploy.md changes') or diag($before->{out});
 
 $server->redis->command(split / /, s/SIZE/1gb/r)
     for $before->{out} =~ /"(CONFIG (?:SET [^"]+|REWRITE))"/g;

@@ -11,7 +11,7 @@ use NgxQueues::Docs qw/pages blocks block/;
 use NgxQueues::Example;
 use NgxQueues::Process qw/slurp spurt/;
 
-my $setup = block('docs/install.md', qr/keys create admin/);
+my $setup = NgxQueues::Example::key_setup();
 
 sub files {
     my ($example) = @_;
@@ -19,7 +19,7 @@ sub files {
     return { map { $_ => slurp($_) } grep { -f } glob $example->dir . '/{etc/*,home}/*' };
 }
 
-for my $name (qw/one-server tls-http2 two-hosts several-nodes/) {
+for my $name (qw/two-hosts several-nodes/) {
     my $example = NgxQueues::Example->new($name);
 
     $example->install("../several-nodes/$_", "etc/redis/$_") for qw/users.acl redis.conf/;
@@ -39,7 +39,7 @@ for my $name (qw/one-server tls-http2 two-hosts several-nodes/) {
     is_deeply(files($example), $complete, "$name: a repeat changes no file");
 }
 
-my $rotation = NgxQueues::Example->new('one-server');
+my $rotation = NgxQueues::Example->new('debian');
 my $secrets = $rotation->dir . '/etc/nginx/queues.secret';
 
 spurt($secrets, "# comment\nnew\nold\n");

@@ -3,13 +3,14 @@ package NgxQueues::Example;
 # A folder of docs/examples as it is there, in a temporary folder: only folders,
 # addresses, ports and the user are others.
 #
-#     my $e = NgxQueues::Example->new('tls-http2');
+#     my $e = NgxQueues::Example->new('two-hosts');
 #     $e->certificate('etc/nginx/tls/fullchain.pem', 'etc/nginx/tls/privkey.pem',
 #                     'queues.example.com');
 #     $e->sh('Set up');                  the README's commands under that heading
 #     $e->redis('redis.conf', ping => ['-s', "$e->{dir}/run/redis/redis.sock"]);
 #     $e->nginx('nginx.conf');           or with name => 'a': one of several;
-#                                        start => 0 only writes its file
+#                                        start => 0 only writes its file;
+#                                        http => TEXT replaces its http block
 #     my $said = $e->sh('Try it');
 #     my $r = $e->curl('https://queues.example.com/…', '-d', '{}');
 #     # { status, version, seconds, head, body, json }; later(…) gives a sub instead
@@ -132,6 +133,27 @@ sub certificate {
     spurt("$self->{dir}/$key", slurp($files->{key}));
 }
 
+sub key_setup { return block('docs/deploy.md', qr/keys create admin/) }
+
+# Starts Redis and nginx with debian/guides.conf, and any further text for the
+# http block. It sets KEY, and SECRET for the SQS access key "admin".
+
+sub start_broker {
+    my ($self, $http) = @_;
+
+    $self->{replace}{'127.0.0.1:6379'} = 'unix:/run/redis/redis.sock';
+    $self->script('create the keys', key_setup() . <<'END');
+KEY=$(cat ~/queues.key) SECRET=$(openssl rand -hex 20)
+(umask 077; echo "admin $SECRET admin * *" > /etc/nginx/guides.sqs)
+END
+    $self->redis('../two-hosts/redis.conf', ping => ['-s', "$self->{dir}/run/redis/redis.sock"]);
+    $self->nginx('../two-hosts/nginx.conf',
+                 http => "access_log /var/log/nginx/access.log;\n"
+                         . slurp("$top/docs/examples/debian/guides.conf") . ($http // ''));
+
+    return;
+}
+
 # the blocks under a heading of README.md (undef: all), in one shell, with the
 # variables that the blocks before have set
 
@@ -144,8 +166,7 @@ sub sh {
 
     die "$self->{name} has no $heading" if !defined $section;
 
-    my $linked = $section =~ /install\.md#create-the-secret/
-                 ? block('docs/install.md', qr/keys create admin/) : '';
+    my $linked = $section =~ /deploy\.md#create-the-secret/ ? key_setup() : '';
 
     return $self->script($heading // 'all of them',
                          join '', $linked, $section =~ /^```sh\n(.*?)^```$/msg);
@@ -300,6 +321,8 @@ sub nginx {
     my $name = $options{name} // 'nginx';
     my $module = $ENV{NGX_QUEUES_MODULE};
     my $text = $self->text(slurp("$self->{from}/$file"));
+
+    $text =~ s/^http \{\n\K.*/$self->text($options{http}) . "}\n"/mse if $options{http};
 
     my $temp = join '', map {
         "${_}_temp_path $dir/temp/$_;\n"

@@ -7,11 +7,12 @@ use strict;
 use warnings;
 
 my @elsewhere = (
+    (map { ['docs/deploy.md', $_, qr/./, 't/deb/deploy.t'] } qw/sh nginx yaml/),
     ['docs/install.md', 'sh', qr/./, 't/deb/packages.t'],
     (map { ['docs/docker.md', $_, qr/./, 't/deb/image_compose.t'] } qw/sh yaml/),
     ['docs/kubernetes.md', 'sh', qr/./, 't/deb/kubernetes.t'],
     (map { ["docs/examples/$_/README.md", 'sh', qr/./, 't/docs/examples.t'] }
-         qw/one-server tls-http2 several-nodes two-hosts systemd/),
+         qw/several-nodes two-hosts systemd/),
     ['docs/security.md', 'sh', qr/head -n -1|worker(?:-new)?\.key/, 't/docs/examples.t'],
     ['docs/operate/backup.md', 'sh',
      qr/appendonly no|rewrite-percentage 0|appendonlydir|\.backlog|backlog adopt/, 't/docs/backup.t'],
