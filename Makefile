@@ -508,8 +508,8 @@ $(DEB)/built: $(DEB_SOURCES) | install-deb
 	@src/tools/deb '$(DEB)'
 	@touch $@
 
-$(DEB)/root.tar: t/tools/deb_root | install-root
-	@t/tools/deb_root '$@' nginx,redis-server,curl,libcjson1,ca-certificates
+$(DEB)/root.tar: Makefile t/tools/deb_root | install-root
+	@t/tools/deb_root '$@' nginx,redis-server,curl,libcjson1,ca-certificates,python3-venv
 
 # the one waits for the network, the other does not
 
@@ -517,7 +517,7 @@ deb-ready: install-deb install-root
 	@$(MAKE) --no-print-directory -j2 deb $(DEB)/root.tar
 
 deb-test: deb-ready
-	@$(PROVE) t/deb/packages.t
+	@$(PROVE) t/deb/deploy.t t/deb/packages.t
 
 
 # "make run" and one message in a minimal Debian;
