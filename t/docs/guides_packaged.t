@@ -73,7 +73,7 @@ $guides->follow_all(folder => $folder, master => $server->pid, prefix => $server
 $guides->follow(grep {
     my $commands = $_->{kind} eq 'text' && $_->{after} || $_;
 
-    $commands->{text} =~ m{^\. run/sqs\.env|^sqs\(\)|^python3 docs/}m;
+    $commands->{text} =~ m{^\. run/sqs\.env|^sqs\b|^python3 docs/}m;
 } blocks('docs/guides/sqs.md'));
 
 unlike(($server->test_configuration)[1], qr/\[warn\](?!.*listen \.\.\. http2)/,

@@ -151,6 +151,7 @@ sub busy {
 
     my $dir = temp_dir();
     my %after = (date => 'Wed, 21 Oct 2026 07:28:00 GMT', seconds => 1);
+    my %status = (date => 500, seconds => 503);
 
     return { dir => $dir, url => "http://127.0.0.1:$port", directives =>
         "log_format asked '\$msec \$uri';"
@@ -158,7 +159,7 @@ sub busy {
         . join('', map {
             "location ~ ^/$_/[^/]+(/.*)\$ {"
             . " if (!-f $dir/open) { add_header Retry-After '$after{$_}' always;"
-            . ' return 503; }'
+            . " return $status{$_}; }"
             . ' proxy_pass http://127.0.0.1:%%PORT%%$1$is_args$args; }'
         } sort keys %after) . '}' };
 }
