@@ -237,7 +237,12 @@ clients:
 install-run:
 	@$(MISSING) nginx run
 
+# Only the examples need Python and queuectl, so the broker starts without them.
+
 run: install-run $(MODULE)
+	@$(MISSING) python || echo 'Continuing without Python'
+	@$(MAKE) --no-print-directory $(PARALLEL) queuectl \
+	    || echo 'Continuing without queuectl'
 	@NGINX_BINARY='$(NGINX_BINARY)' MODULE='$(MODULE)' src/tools/run
 
 

@@ -124,7 +124,7 @@ sub requested_by {
     delete local @ENV{qw/MAKEFLAGS MFLAGS MAKELEVEL TESTS/};
 
     my @groups = `make -n -i -C $top $target MISSING=REQUEST BUILD=$build 2>&1`
-                 =~ /^REQUEST (.*)/mg;
+                 =~ /^REQUEST ([\w ]*)/mg;
 
     return requested('none', '', "@groups");
 }
@@ -135,6 +135,10 @@ like(requested_by('queuectl'), qr/ gcc .* libssl-dev/, 'but a compiler');
 like(requested_by($_), qr/ nginx-dev /, "make $_ needs nginx's source")
     for qw/all deb release-build/;
 like(requested_by($_), qr/ nginx /, "make $_ needs nginx") for qw/run test/;
+like(requested_by('run'), qr/ python3 .*gcc/,
+     "make run also installs Python, and then builds queuectl");
+like(requested('libcurl4-gnutls-dev', '', 'cli'), qr/apt-get install libcjson-dev$/,
+     'another libcurl is not replaced');
 
 # nginx's packaging tools
 
