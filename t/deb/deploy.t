@@ -180,7 +180,8 @@ subtest 'the application stops' => sub {
     eventually($inbox, $problem, 'queuectl shows the problem');
     eventually($alerts, qr/"QueuesFailing","code":"deliveries_failing"[^}]*"queue":"inbox"/,
                'Prometheus has a pending alert');
-    like(sh('cat /var/log/nginx/error.log'), qr/\[warn\].*queues/, 'the error log has warnings');
+    eventually('cat /var/log/nginx/error.log', qr/\[warn\].*"inbox" has failing push deliveries/,
+               'the error log warns');
 
     sh('nginx -c /etc/application.conf');
     delivered(3);
