@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 
+use List::Util qw/max min/;
 use Test::More;
 
 use NgxQueues::Process 'slurp';
@@ -24,7 +25,10 @@ sub row {
 
 is_deeply([$summary =~ /(\d+,\d+)/g],
           [map { (row($_))[0] =~ s/.*\(|\)//gr } 'Send 1', 'Send 10'], 'sends per second');
-is_deeply([$summary =~ /([\d.]+) times/g], [(row('All CPU ÷ BullMQ'))[-2, -1]],
+
+my ($bulk, @single) = (row('All CPU ÷ BullMQ'))[1, 0, 2, 3, 4, 6];    # without the mean
+
+is_deeply([$summary =~ /([\d.]+) times/g], [$bulk, min(@single), max(@single)],
           'the Node.js package beside BullMQ');
 
 done_testing;
