@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Docs 'blocks';
+use NgxQueues::Docs::Features 'shell_setup';
 use NgxQueues::Npm 'npm_install';
 use NgxQueues::Packages 'script_ok';
 use NgxQueues::Process qw/spurt temp_dir/;
@@ -30,8 +31,8 @@ sub as_shell {
 }
 
 mkdir "$home/run";
-spurt("$home/run/env", sprintf 'export QUEUES_PROJECT=acme/shop QUEUES_URL=%s QUEUES_KEY=%s',
-      $server->url, $server->key);
+spurt("$home/run/key", $server->key);
+spurt("$home/run/env", shell_setup() =~ s{http://127\.0\.0\.1:8080}{$server->url}er);
 symlink "$top/src", "$home/src";
 
 my $output = script_ok('the commands work', $home,

@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Docs 'blocks';
+use NgxQueues::Docs::Features 'shell_setup';
 use NgxQueues::Packages 'script_ok';
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Server;
@@ -28,8 +29,8 @@ $script =~ s{pip install\K}{ --no-index};
 
 mkdir "$home/run";
 symlink "$NgxQueues::Process::top/src", "$home/src";
-spurt("$home/run/env", sprintf 'export QUEUES_PROJECT=acme/shop QUEUES_URL=%s QUEUES_KEY=%s',
-      $server->url, $server->key);
+spurt("$home/run/key", $server->key);
+spurt("$home/run/env", shell_setup() =~ s{http://127\.0\.0\.1:8080}{$server->url}er);
 
 my $output = script_ok('the commands work', $home, $script . <<'END');
 python3 - "$QUEUES_URL/gone" <<'PYTHON' || :
