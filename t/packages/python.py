@@ -1,20 +1,65 @@
 """Tests that need the Python package's internals. python.t has the broker."""
 
+import ctypes
+import os
+import threading
 import time
 import unittest
 import uuid
 from unittest import mock
 
-from ngx_queues import Queue, QueuesError, Worker
+from ngx_queues import Queue, QueuesError, Worker, _http
 from ngx_queues._dispatcher import Dispatcher
 from ngx_queues._handlers import Outcome
 from ngx_queues._loop import Loop
 from ngx_queues._slot import Slot
 
 
+def in_child(function):
+    """Forks as uWSGI does, without Python's hooks. Returns the value's text."""
+    reader, writer = os.pipe()
+    if (pid := ctypes.PyDLL(None).fork()) == 0:
+        try:
+            os.write(writer, str(function()).encode())
+        finally:
+            os._exit(0)
+    os.close(writer)
+    os.waitpid(pid, 0)
+    with open(reader) as output:
+        return output.read()
+
+
 class Package(unittest.TestCase):
     def setUp(self):
         self.queue = Queue(str(uuid.uuid4()), finished_retention_seconds=600)
+
+    def test_a_fork_shares_no_connection(self):
+        def connections_for_a_send():
+            with mock.patch.object(_http, "_connect",
+                                   wraps=_http._connect) as connect:
+                self.queue.send("a")
+            return connect.call_count
+
+        self.queue.configure()
+        self.assertEqual(in_child(connections_for_a_send), "1")
+        self.assertEqual(connections_for_a_send(), 0)
+
+    def test_forks_do_not_retry_in_step(self):
+        first, second = (in_child(lambda: _http.backoff(1, QueuesError("")))
+                         for _ in range(2))
+        self.assertNotEqual(first, second)
+
+    def test_a_first_request_holds_no_lock_for_a_fork_to_inherit(self):
+        other = threading.Thread(target=lambda: Queue("other")._client)
+
+        def create_client(*arguments):
+            if threading.current_thread() is not other:
+                other.start()
+                other.join(20)
+                self.assertFalse(other.is_alive())
+
+        with mock.patch("ngx_queues._queue.Client", create_client):
+            self.queue._client
 
     def test_an_unread_outcome_is_no_timeout(self):
         worker = Worker(self.queue, {"a": {"run": id, "timeout_seconds": 0.01}})

@@ -15,7 +15,7 @@ import threading
 import weakref
 from multiprocessing.connection import Connection
 
-from . import _django
+from . import _django, _sqlalchemy
 from ._handlers import Function, Job, Outcome, Runner
 
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
@@ -38,7 +38,7 @@ class Child:
     def __init__(self, functions: dict[str, Function]):
         payload: dict[str, Function] | bytes = functions
         if multiprocessing.get_start_method() == "fork":
-            _django.close_before_fork()
+            _django.close_connections()
         else:
             payload = _pickle_functions(functions)
 
@@ -118,12 +118,22 @@ def _ignore_stop_signals() -> None:
         after_in_parent=unblock, after_in_child=restore)
 
 
+def _drop_inherited_connections() -> None:
+    """A fork server has connections too, if it has imported the application."""
+    method = multiprocessing.get_start_method()
+    if method == "forkserver":
+        _django.close_connections()  # the fork server never uses them again
+    if method != "spawn":
+        _sqlalchemy.replace_pools()
+
+
 def _serve(pipe: Connection, lifeline: Connection,
            payload: dict[str, Function] | bytes, uses_django: bool) -> None:
     _ignore_stop_signals()
     _end_with_parent(lifeline)
     _private_pipes.add(pipe)
     os.set_inheritable(pipe.fileno(), False)
+    _drop_inherited_connections()
     if uses_django:
         _django.set_up()
     functions = pickle.loads(payload) if isinstance(payload, bytes) else payload

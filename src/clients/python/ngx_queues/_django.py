@@ -17,7 +17,7 @@ def set_up() -> None:
         importlib.import_module("django").setup()
 
 
-def close_before_fork() -> None:
+def close_connections() -> None:
     """Processes that share a connection would read each other's rows."""
     if not is_set_up():
         return

@@ -28,6 +28,8 @@ IDLE_SECONDS = 60
 
 to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False,
                            ensure_ascii=False).encode
+# It has no state that forked processes could share.
+jitter = random.SystemRandom().uniform
 
 
 def encode(value: Any) -> bytes:
@@ -47,7 +49,8 @@ class Origin(NamedTuple):
 
 
 _sockets: weakref.WeakSet[socket.socket] = weakref.WeakSet()
-_idle: dict[Origin, list[tuple[socket.socket, float]]] = {}
+# By process id, because uWSGI forks without running Python's fork hooks.
+_idle: dict[tuple[int, Origin], list[tuple[socket.socket, float]]] = {}
 
 
 def _close_all() -> None:
@@ -70,7 +73,8 @@ def _tls_context(ca: str | None) -> ssl.SSLContext:
 def _reuse(origin: Origin) -> socket.socket | None:
     while True:
         try:
-            sock, since = _idle[origin].pop()  # atomic, so threads can share
+            # pop() is atomic, so threads can share the list.
+            sock, since = _idle[os.getpid(), origin].pop()
         except LookupError:
             return None
         hang_up = select.poll()
@@ -91,7 +95,7 @@ def _connect(origin: Origin) -> socket.socket:
 
 
 def backoff(failures: int, error: QueuesError) -> float:
-    seconds = min(0.2 * (1 << min(failures, 6)), 5) * random.uniform(0.5, 1)
+    seconds = min(0.2 * (1 << min(failures, 6)), 5) * jitter(0.5, 1)
     return max(seconds, min(error._retry_after, 60))
 
 
@@ -213,7 +217,7 @@ class Exchange:
         if response.will_close:
             self.close()
         else:
-            _idle.setdefault(self._client.origin, []).append(
+            _idle.setdefault((os.getpid(), self._client.origin), []).append(
                 (self._socket, time.monotonic()))
 
         try:

@@ -2,7 +2,6 @@
 
 import datetime
 import json
-import random
 import re
 import time
 from collections.abc import Callable, Mapping
@@ -10,7 +9,7 @@ from collections.abc import Callable, Mapping
 from ._errors import (MAX_ATTEMPTS, MAX_DELAY_SECONDS, PermanentError,
                       QueuesError, log)
 from ._handlers import Job, Outcome, Policy
-from ._http import Json
+from ._http import Json, jitter
 from ._messages import job_name
 
 OnError = Callable[[BaseException, Job], object]
@@ -149,8 +148,7 @@ class Lease:
         else:
             delay = self.policy.delays_seconds[:self.job.attempt][-1]
             self._report("visibility", reason=reason, visibilityTimeoutSeconds=(
-                min(round(delay * random.uniform(0.8, 1.2)),
-                    MAX_DELAY_SECONDS)))
+                min(round(delay * jitter(0.8, 1.2)), MAX_DELAY_SECONDS)))
         assert outcome.error is not None
         self.notify(outcome.error)
 

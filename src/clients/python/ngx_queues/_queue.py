@@ -1,7 +1,6 @@
 """Sends jobs, reads their state, and creates and configures their queue."""
 
 import contextlib
-import functools
 import json
 import math
 import os
@@ -39,6 +38,7 @@ class Queue:
                              "letters, digits, _, - and a final .fifo")
         self.name = name
         self._connection = url, key, ca
+        self._cached_client: Client | None = None
         self._project = project
         self._idempotency = idempotency
         self._settings = camel_case(settings)
@@ -129,9 +129,10 @@ class Queue:
 
     # These wait for the first request, so an import needs no environment.
 
-    @functools.cached_property
+    @property  # up to Python 3.11, a fork can inherit cached_property's lock
     def _client(self) -> Client:
-        return Client(*self._connection)
+        self._cached_client = self._cached_client or Client(*self._connection)
+        return self._cached_client
 
     @property  # not cached, so that each test can have its own project
     def _queues_path(self) -> str:

@@ -1,0 +1,71 @@
+"""Runs 100 jobs that each select their own number. See forks.t.
+
+The environment has START_METHOD and DATABASE_URL.
+"""
+
+import gc
+import json
+import multiprocessing
+import os
+import threading
+
+import sqlalchemy
+
+from ngx_queues import Queue, Worker
+
+URL = os.environ["DATABASE_URL"]
+
+
+def select(engine, expression):
+    with engine.connect() as connection:
+        return connection.scalar(sqlalchemy.text(f"SELECT {expression}"))
+
+
+def sessions():
+    connection = pool.connect()
+    try:
+        return [connection.info.setdefault("opened by", os.getpid()),
+                *(select(each, "pg_backend_pid()") for each in engines)]
+    finally:
+        connection.close()
+
+
+def query(job):
+    if job.data == 0:
+        engines[0].dispose()
+    return {"rows": [select(each, job.data) for each in engines],
+            "kept": select(in_memory, "count(*) FROM kept"),
+            "process": os.getpid(), "sessions": sessions()}
+
+
+# As with create_all() on import, each pool keeps an open connection.
+engines = [sqlalchemy.create_engine(URL),
+           sqlalchemy.create_engine(URL, pool_pre_ping=True)]
+pool = sqlalchemy.create_engine(URL).pool.recreate()
+own_sessions = sessions()
+in_memory = sqlalchemy.create_engine("sqlite://")
+with in_memory.begin() as setup:
+    setup.execute(sqlalchemy.text("CREATE TABLE kept AS SELECT 1"))
+gc.freeze()
+
+
+def main():
+    method = os.environ["START_METHOD"]
+    multiprocessing.set_start_method(method)
+    multiprocessing.set_forkserver_preload([__name__])
+    queue = Queue(method, finished_retention_seconds=600)
+    worker = Worker(queue, concurrency=4, handlers={
+        "query": {"run": query, "attempts": 1, "timeout_seconds": 20}})
+    sent = queue.send_many({"name": "query", "data": n} for n in range(100))
+    results = []
+
+    def collect():
+        try:
+            results.extend(queue.result(each["message_id"]) for each in sent)
+        finally:
+            worker.stop()
+
+    threading.Thread(target=collect).start()
+    worker.run()
+    print(json.dumps({"jobs": results, "before": own_sessions,
+                      "after": sessions()}))
