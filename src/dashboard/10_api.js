@@ -59,16 +59,9 @@ async function call(method, path, body, { as = session, headers = {}, api = QUEU
   if (as.key) given.Authorization = `Bearer ${as.key}`
   if (text !== undefined) given["Content-Type"] = "application/json"
 
-  let response, answer
-  try {
-    response = await fetch(api.root(as) + path, {
-      method, headers: given, body: text, cache: "no-store", credentials: "omit", redirect: "error",
-      signal: AbortSignal.timeout(60000),
-    })
-    answer = await response.text()
-  } catch {
-    throw new Refused(0, "unreachable", "The server cannot be reached.")
-  }
+  const root = api.root(as)
+  await identify(api, root)
+  const { response, answer } = await exchange(root + path, { method, headers: given, body: text })
 
   let parsed = null
   try {
@@ -77,13 +70,12 @@ async function call(method, path, body, { as = session, headers = {}, api = QUEU
 
   const right = parsed === null ? response.status === 204 && !has : !has || parsed[has] !== undefined
   if (response.ok && right) return parsed
-  const retryAfter = Math.max(0, Number(response.headers.get("Retry-After")) || 0)
   const told = refusal(response.status, parsed ?? {}, needs)
   if (response.ok || !told) {             // of somebody before the server, who may be busy as well
-    throw new Refused(response.status, "unknown",
-      `The response (HTTP ${response.status}) did not come from the ${api.name}. Check that nginx serves it at ${api.at}.`, { retryAfter })
+    identified.delete(root)               // a reload may have given the path to an application
+    throw foreignResponse(api, response)
   }
-  const error = new Refused(response.status, told.code, told.message, { field: told.field, retryAfter })
+  const error = new Refused(response.status, told.code, told.message, { field: told.field, retryAfter: retryAfterOf(response) })
   if (error.status === 401 && as === session) leave("Your API key or token is no longer valid. Log in again.")
   throw error
 }

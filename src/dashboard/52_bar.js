@@ -10,17 +10,8 @@ const KINDS = [
   { title: "Gates", href: "#/gates", api: QUEUES, pages: /^#\/gates$/, look: lookForGates },
 ]
 
-// A list of no topics is {}, as some other server may answer to everything. The counts
-// of a subscription are of this API alone: it refuses this one for its name.
-
-async function lookForTopics(as) {
-  const page = await get("/topics?pageSize=1", { as, api: PUBSUB })
-  if (page?.topics) return
-  try {
-    await get(`${subscriptionAt("-")}:counts`, { as, api: PUBSUB, has: "counts" })
-  } catch (error) {
-    if (error.status !== 400 || error.code === "unknown") throw error
-  }
+function lookForTopics(as) {
+  return get("/topics?pageSize=1", { as, api: PUBSUB })
 }
 
 const possible = ({ api }) => session !== null && api.project.test(session.project)

@@ -8,9 +8,10 @@ use warnings;
 use Digest::SHA 'sha256_hex';
 use Test::More;
 
+use NgxQueues::Browser 'stories_ok';
 use NgxQueues::CheckLog;
 use NgxQueues::Jwt;
-use NgxQueues::Process qw/spawn reap temp_dir slurp spurt/;
+use NgxQueues::Process qw/temp_dir spurt/;
 use NgxQueues::Push;
 use NgxQueues::Wait;
 
@@ -70,34 +71,13 @@ my $p = NgxQueues::Push->new(workers => 2,
 my $s = $p->server;
 my $files = $p->tls->files('*.example.com');
 
-my ($chromium) = grep { -x } map { my $dir = $_; map { "$dir/$_" }
-    qw/chromium chromium-browser google-chrome/ } split /:/, $ENV{PATH};
-
-die "there is no chromium: src/tools/install test\n" if !defined $chromium;
-
-my $node = spawn({ out => "$dir/out", env => {
-    URL => $s->url, CHROMIUM => $chromium, KEY => $s->key, LIMITED => $limited,
+stories_ok('dashboard.mjs', $s, LIMITED => $limited,
     READER => $reader, BACKLOG => $s->dir . '/backlog',
     WEBHOOK_SECRET => $secret, APP_IS_UP => $s->dir . '/app_is_up',
-    MODULES => "$NgxQueues::Process::top/build/client",
     ENDPOINT_CERTIFICATE => $files->{certificate}, ENDPOINT_KEY => $files->{key},
     REDIS_PID => join(' ', map { $_->pid } $s->redis->primaries),
     REDIS_SOCKET => ($s->redis->primaries)[0]->socket,
-    REDIS_CLOCK => { $s->redis->clock->env }->{CLOCK_OFFSET_FILE},
-    HOME => $dir, TMPDIR => $dir,
-} }, 'node', "$NgxQueues::Process::top/t/client/dashboard.mjs");
-
-is(reap($node, 600, "$dir/out"), 0, 'node ends');
-
-my $told = slurp("$dir/out");
-
-while ($told =~ /^(not )?ok - (.*)\n((?:#.*\n)*)/mg) {
-    my ($not, $what, $why) = ($1, $2, $3);
-
-    ok(!$not, $what) or diag($why);
-}
-
-like($told, qr/^done$/m, 'all stories were told') or diag($told);
+    REDIS_CLOCK => { $s->redis->clock->env }->{CLOCK_OFFSET_FILE});
 
 $NgxQueues::CheckLog::moved = 1;    # a group that had a lease was sought
 $p->finish(allow => [qr/queues/]);

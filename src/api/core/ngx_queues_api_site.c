@@ -77,10 +77,54 @@ ngx_queues_api_site_init(ngx_conf_t *cf)
 }
 
 
+/*
+ * Lets a client check that a path leads to an API, and not to the site's
+ * application, before it sends its key.  The response can be any rejection by
+ * the API's location, such as that of auth_request, or its error page.
+ */
+
+static ngx_int_t
+ngx_queues_api_site_identify(ngx_http_request_t *r)
+{
+    ngx_str_t                    label;
+    ngx_queues_conf_loc_t       *qlcf;
+    ngx_queues_api_rejection_t  *rejection;
+
+    if (r->method != NGX_HTTP_GET || r->headers_in.authorization
+        || r != r->main)
+    {
+        return NGX_OK;
+    }
+
+    rejection = ngx_queues_api_rejection(r);
+
+    qlcf = rejection ? rejection->loc_conf[ngx_queues_module.ctx_index]
+                     : ngx_http_get_module_loc_conf(r, ngx_queues_module);
+
+    if (qlcf->api == NULL) {
+        return NGX_OK;
+    }
+
+    label = ngx_queues_api_surface(qlcf)->label;
+
+    /* queues_enqueue has no prefix, and can pass requests to an application */
+
+    if (label.len == 0 || ngx_queues_api_surface(qlcf)->prefix.len == 0) {
+        return NGX_OK;
+    }
+
+    return ngx_queues_http_add_header(r, "Queues-Api", &label);
+}
+
+
 static ngx_int_t
 ngx_queues_api_site_header_filter(ngx_http_request_t *r)
 {
     ngx_queues_api_error_page_status(r);
+
+    if (ngx_queues_api_site_identify(r) != NGX_OK) {
+        return NGX_ERROR;
+    }
 
     if (ngx_http_get_module_ctx(r, ngx_queues_module)
         && ngx_queues_api_cors_merge(r) != NGX_OK)

@@ -8,7 +8,6 @@
 
 static queuectl_exit_e queuectl_error_transport(queuectl_t *q,
     queuectl_answer_t *a);
-static queuectl_exit_e queuectl_error_status(long status);
 static int queuectl_error_member(queuectl_span_t json, const char *name,
     queuectl_buf_t *safe);
 static void queuectl_error_hint(queuectl_t *q, const char *code);
@@ -62,7 +61,7 @@ queuectl_error_transport(queuectl_t *q, queuectl_answer_t *a)
 }
 
 
-static queuectl_exit_e
+queuectl_exit_e
 queuectl_error_status(long status)
 {
     switch (status) {

@@ -62,9 +62,18 @@ queuectl_exit_e queuectl_http_call(queuectl_t *q, queuectl_request_t *r,
 void queuectl_http_free(queuectl_answer_t *a);
 
 
+/* queuectl_identify.c: fails if another application has the command's path */
+
+queuectl_exit_e queuectl_identify(queuectl_t *q);
+
+
 /* queuectl_error.c: says what went wrong and what to do next */
 
 queuectl_exit_e queuectl_http_failed(queuectl_t *q, queuectl_answer_t *a);
+
+/* the exit code for the status of a failed request */
+
+queuectl_exit_e queuectl_error_status(long status);
 
 /* rewrites the server's message if it is about the range of a given flag */
 

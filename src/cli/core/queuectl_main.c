@@ -1,5 +1,5 @@
 
-#include "queuectl.h"
+#include "queuectl_http.h"
 #include "../text/queuectl_out.h"
 
 #include <fcntl.h>
@@ -140,6 +140,12 @@ queuectl_main_run(queuectl_t *q)
         if (q->curl == NULL) {
             queuectl_error("cannot initialize libcurl");
             return QUEUECTL_FAILED;
+        }
+
+        rc = queuectl_identify(q);
+
+        if (rc != QUEUECTL_OK) {
+            return rc;
         }
     }
 

@@ -215,8 +215,8 @@ export const denied = (scope, permission) => scope.getByText("Permission denied.
 // Runs an action that the server rejects, and returns the server's error message, so that tests do not depend on its wording.
 
 export async function rejection(page, action) {
-  // The page's check for the Pub/Sub API gets an error too.
-  const isRejection = (r) => r.status() >= 400 && !r.url().endsWith("/-:counts")
+  // The page's probes for the APIs get errors too.
+  const isRejection = (r) => r.status() >= 400 && !r.url().endsWith("/")
   const [response] = await Promise.all([page.waitForResponse(isRejection), action()])
   const { message, error } = await response.json()
   return message ?? error.message ?? error

@@ -93,10 +93,10 @@ export async function kinds(t) {
 
   // a link that is to come may come some time after the answer
 
-  const answers = async (wanted, status, body, title = "Logs", api = /\/api\/v1\//, last = api) => {
+  const answers = async (wanted, status, body, title = "Logs", api = /\/api\/v1\//) => {
     await page.unrouteAll()
-    await page.route(api, (route) => route.fulfill({ status, contentType: "application/json", body }))
-    const asked = page.waitForResponse(last)
+    await page.route(api, (route) => route.fulfill({ status, contentType: "application/json", body, headers: status === 200 ? {} : { "Queues-Api": "any" } }))
+    const asked = page.waitForResponse(api)
     await t.login(page)
     await asked
     await page.getByRole("link", { name: "one" }).waitFor()
@@ -108,7 +108,7 @@ export async function kinds(t) {
   t.is(await answers(false, 404, '{"error":"not_found","message":"no"}'), false, "no link where there is no such API")
   t.is(await answers(false, 200, "{}"), false, "nor where somebody else answers")
   t.is(await answers(true, 403, '{"error":"Insufficient permissions"}'), true, "but where this key may not")
-  t.is(await answers(false, 200, "{}", "Topics", /\/v1\/projects\//, /:counts$/), false, "nor for topics, of which an empty list looks so")
+  t.is(await answers(false, 200, "{}", "Topics", /\/v1\/projects\//), false, "nor for topics, of which an empty list looks so")
 
   // one that was away comes by itself
 

@@ -1,0 +1,105 @@
+
+/*
+ * The Queen and Pub/Sub APIs are optional.  If the endpoint is also a website,
+ * their paths can lead to its application, which must not get the key.
+ */
+
+#include "queuectl_http.h"
+#include "../text/queuectl_json.h"
+#include "../text/queuectl_out.h"
+
+#include <string.h>
+
+
+/* Nodes before 0.7.0 send no Queues-Api header. */
+
+static int
+queuectl_identify_older_node(queuectl_answer_t *a)
+{
+    static const char  message[] = "No API operation matches this path.";
+
+    return a->status == 404
+           && (queuectl_json_member_is(a->json, "code", "no_such_route")
+               || queuectl_json_member_is(a->json, "message", message)
+               || queuectl_json_member_is(queuectl_json_get(a->json, "error"),
+                                          "message", message));
+}
+
+
+/* Whether this module serves the path; the status is 0 without a response. */
+
+static int
+queuectl_identify_path(queuectl_t *q, const char *path, long *status)
+{
+    int                  is_api;
+    queuectl_answer_t    a;
+    struct curl_header  *header;
+    queuectl_request_t   r = {
+        .method = "GET", .path = path, .public = 1, .no_retry = 1
+    };
+
+    (void) queuectl_http_send(q, &r, &a);
+
+    is_api = curl_easy_header(q->curl, "Queues-Api", 0, CURLH_HEADER, -1,
+                              &header)
+             == CURLHE_OK
+             || queuectl_identify_older_node(&a);
+
+    *status = a.status;
+    queuectl_http_free(&a);
+
+    return is_api;
+}
+
+
+/*
+ * If the Queues API does not identify itself either, a proxy may reject all
+ * requests without a key.  The endpoint is then trusted, as the user set it.
+ */
+
+static queuectl_exit_e
+queuectl_identify_api(queuectl_t *q, const char *path, const char *directive)
+{
+    long  status, ignored;
+
+    if (queuectl_identify_path(q, path, &status) || status == 0
+        || !queuectl_identify_path(q, "/v1/organizations/-/", &ignored))
+    {
+        return QUEUECTL_OK;
+    }
+
+    queuectl_error("%s%s returned %ld, but not an API response, so the key "
+                   "was not sent.\n"
+                   "Check that nginx has a location with %s for this path.",
+                   q->endpoint, path, status, directive);
+
+    return queuectl_error_status(status);
+}
+
+
+queuectl_exit_e
+queuectl_identify(queuectl_t *q)
+{
+    queuectl_buf_t   path = { 0 };
+    queuectl_exit_e  rc;
+
+    if (q->key == NULL || q->group == NULL) {
+        return QUEUECTL_OK;
+    }
+
+    if (strcmp(q->group, "logs") == 0) {
+        return queuectl_identify_api(q, "/api/v1/", "queues_queen_api");
+    }
+
+    if (strcmp(q->group, "topics") != 0 && strcmp(q->group, "subs") != 0
+        && strcmp(q->group, "snapshots") != 0)
+    {
+        return QUEUECTL_OK;
+    }
+
+    queuectl_topics_path(q, &path, "", NULL, "");
+    rc = queuectl_identify_api(q, path.data, "queues_pubsub_api");
+    queuectl_buf_free(&path);
+
+    return rc;
+}

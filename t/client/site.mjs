@@ -1,0 +1,94 @@
+// The stories of t/dashboard/site.t. The environment is that of NgxQueues::Browser, and APP_PORT.
+
+import { once } from "node:events"
+import { createServer } from "node:http"
+import { createRequire } from "node:module"
+
+import { Browser } from "./dashboard/browser.mjs"
+
+const { URL: url, KEY: key, MODULES: modules, APP_PORT: port } = process.env
+
+// Each body is one that an API could send.
+const BODIES = { 200: { queues: [], topics: [], projects: [] }, 401: { error: "Authentication required" }, 302: {} }
+
+const app = { status: 200, requests: [] }
+const server = createServer((request, response) => {
+  app.requests.push([request.url, ...request.rawHeaders].join(" "))
+  response.writeHead(app.status, { "Content-Type": "application/json", "WWW-Authenticate": "Bearer", "Location": "/v1/" })
+  response.end(JSON.stringify(BODIES[app.status]))
+})
+
+const sections = (page) => page.getByRole("navigation", { name: "Sections" }).getByRole("link")
+const notFrom = (page, api) => page.getByText(`did not come from the ${api} API`).first().waitFor()
+
+async function besideApplication(t) {
+  await t.api("POST", "/queues", { name: "jobs" })
+  const page = await t.open()
+
+  await page.goto(`${url}/misplaced`)
+  for (const [label, text] of [["API key", key], ["Organization", "o"], ["Project", "p"]]) await page.getByLabel(label).fill(text)
+  await page.getByRole("button", { name: "Log in" }).click()
+  await notFrom(page, "Queues")
+
+  await page.goto(`${url}/queues/`)
+  await t.login(page)
+  await page.getByText("Nothing needs attention.").waitFor()
+  for (const [route, name] of [["queues/jobs", "jobs"], ["schedules", "Schedules"], ["gates", "Gates"]]) {
+    await page.goto(`${url}/queues/#/${route}`)
+    await page.getByRole("heading", { level: 1, name }).waitFor()
+  }
+  t.is(await sections(page).allTextContents(), ["Queues"], "Logs and Topics are not offered")
+
+  // The query makes each a direct link, which loads the page again.
+  for (const route of ["logs", "logs/a", "topics", "topics/abc", "subs", "subs/abc"]) {
+    await page.goto(`${url}/queues/?${route}#/${route}`)
+    await notFrom(page, route.startsWith("logs") ? "Queen" : "Pub/Sub")
+  }
+
+  await page.close()
+  t.is(["/app/v1/", "/api/v1/", "/v1/projects/"].filter((path) => !app.requests.some((line) => line.startsWith(path))), [],
+    "the application gets the probes")
+  t.is(app.requests.filter((line) => line.includes(key)), [], "but never the key")
+}
+
+async function allApis(t) {
+  const page = await t.open()
+  await page.goto(`${url}/complete`)
+  await t.login(page)
+  await sections(page).nth(2).waitFor()
+  t.is(await sections(page).allTextContents(), ["Queues", "Logs", "Topics"], "configured APIs appear")
+
+  // Nodes before 0.7.0 send the same responses without the header.
+  await page.route(/\/all\/.*\/$/, async (route) => route.fulfill({ response: await route.fetch(), headers: {} }))
+  await page.reload()
+  await sections(page).nth(2).waitFor()
+  t.is(await sections(page).allTextContents(), ["Queues", "Logs", "Topics"], "also those of an older node")
+  t.is(await page.getByText("script has not run").count(), 0, "the page's own notice is gone")
+  await page.unrouteAll({ behavior: "wait" })
+}
+
+async function inheritedPolicy(t) {
+  const page = await t.open()
+  page.removeAllListeners("console") // the violations are expected
+  await page.goto(`${url}/inheriting`)
+  await t.shot(page, "blocked")
+  const { y } = await page.getByText("Content-Security-Policy").boundingBox()
+  t.ok(y < page.viewportSize().height, "a blocked page names the cause without scrolling", y)
+}
+
+const browser = new Browser(createRequire(`${modules}/package.json`)("playwright-core").chromium)
+
+await once(server.listen(Number(port), "127.0.0.1"), "listening")
+await browser.start()
+try {
+  for (const status of Object.keys(BODIES)) {
+    Object.assign(app, { status: Number(status), requests: [] })
+    await browser.play(`status${status}`, besideApplication)
+  }
+  await browser.play("allApis", allApis)
+  await browser.play("inheritedPolicy", inheritedPolicy)
+} finally {
+  await browser.stop()
+  server.close()
+}
+console.log("done")

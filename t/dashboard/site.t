@@ -1,0 +1,33 @@
+#!/usr/bin/perl
+
+# The dashboard as docs/deploy.md adds it to a site, whose application never gets the key.
+# t/client/site.mjs has the application and the stories.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Browser 'stories_ok';
+use NgxQueues::Docs 'block';
+use NgxQueues::Process 'free_port';
+use NgxQueues::Server;
+
+my $port = free_port();
+my $locations = join '', block('docs/deploy.md', qr/queues_dashboard/) =~ /^(location \^~ .*\n)/mg;
+my $server = NgxQueues::Server->new(locations => $locations . <<"END");
+add_header Content-Security-Policy "default-src 'self'";
+location /             { proxy_pass http://127.0.0.1:$port; }
+location /v1/projects/ { proxy_pass http://127.0.0.1:$port; }
+location = /inheriting { queues_dashboard; }
+location = /misplaced  { queues_dashboard /app; add_header X-Frame-Options DENY; }
+location = /complete   { queues_dashboard /all; add_header X-Frame-Options DENY; }
+location /all/v1/          { rewrite ^/all(.*) \$1 break; queues_api; }
+location /all/v1/projects/ { rewrite ^/all(.*) \$1 break; queues_pubsub_api o; }
+location /all/api/v1/      { rewrite ^/all(.*) \$1 break; queues_queen_api o/p; }
+END
+
+stories_ok('site.mjs', $server, APP_PORT => $port);
+
+$server->finish;
+done_testing;
