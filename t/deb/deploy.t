@@ -95,7 +95,8 @@ sub follow {
     eventually(step(qr/doctor/), qr/^No problems found\.\n\z/m, 'nor has doctor');
 
     with_reload(step(qr/^ExecStart/m));
-    is(sh(step(qr/queuectl send/)), qq{"Welcome, user 7"\n}, 'the worker finishes a job');
+    with_reload(step(qr/keys create shop-app/));
+    is(sh(step(qr/jobs\.send/)), "Welcome, user 7\n", 'the worker finishes a job');
 
     send_webhooks();
     delivered($round);
@@ -131,7 +132,8 @@ subtest 'the first time' => sub {
 
     is(status($jobs, '~/queues.key'), 200, "the API wins over the site's regex location");
     is(status($jobs), 401, 'it needs a key');
-    is(status($jobs, '/etc/shop-worker.key'), 403, "the worker's key is restricted");
+    is(status($jobs =~ s/jobs$/inbox/r, '/etc/shop-worker.key'), 403, "the worker's key is restricted");
+    is(status($jobs, '/etc/shop-app.key'), 403, "so is the application's");
     is(status('/_app'), 404, 'the push target is internal');
     like(sh("curl -fsS $site/queues/"), qr/<html/, 'the dashboard is served');
 
@@ -141,7 +143,18 @@ subtest 'the first time' => sub {
     is("$url $body", qq[$site/webhooks/stripe {"type": "test"}], 'the request is replayed');
     is($mac, hmac_sha256_hex("$time.$body", $secret), 'with a valid signature');
     is(sh('stat -c "%U %a" /etc/nginx/{queues.*,stripe.secret} /etc/*.key ~/queues.key'),
-       "root 600\n" x 5, 'only root can read the secrets');
+       "root 600\n" x 6, 'only root can read the secrets');
+};
+
+subtest 'a worker with a schedule' => sub {
+    my $schedule = '{"name": "welcome", "every_seconds": 1, "body": "{\\\\"user_id\\\\": 8}"}';
+
+    sh(qq{sed 's/Queue("jobs"/&, schedules=[$schedule]/' /opt/shop-worker/jobs.py >scheduled.py});
+    sh('QUEUES_URL=http://127.0.0.1:8080 QUEUES_PROJECT=acme/shop QUEUES_KEY_FILE=/etc/shop-worker.key '
+       . '/opt/shop-worker/bin/python scheduled.py >scheduled.log 2>&1 & echo $! >scheduled.pid');
+    eventually('cat scheduled.log; queuectl queues get jobs --json', qr/\A\{.*"lastRunAt":"/,
+               "it runs with the page's key");
+    sh(q{kill "$(cat scheduled.pid)"; echo '[]' | queuectl queues update jobs --schedules-file -});
 };
 
 subtest 'the second time' => sub {
