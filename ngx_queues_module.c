@@ -220,7 +220,7 @@ ngx_queues_merge_loc(ngx_conf_t *cf, void *parent, void *child)
     char  *rv;
 
     rv = ngx_queues_conf_merge_loc(cf, parent, child);
-    ngx_queues_api_gates_merge(cf, child);
+    ngx_queues_api_gates_merge(cf, parent, child);
 
     return rv;
 }

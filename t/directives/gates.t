@@ -124,7 +124,45 @@ done
 
 
 
-=== TEST 7: queues_wait: in a pause, one request waits, and the next gets the error page
+=== TEST 7: queues_wait: with event_streams=release, a request runs during a stream
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_gate acme/shop/app max_concurrency=1 max_waiting=1;
+--- config
+    queues_wait acme/shop/app event_streams=release;
+
+    location /v1/       { queues_api; }
+    location = /app     { return 200 "done\n"; }
+    location = /first   { proxy_pass http://$TEST_NGINX_APP/stream; }
+    location = /include { proxy_pass http://$TEST_NGINX_APP/second; }
+    location = /second  { proxy_pass http://$TEST_NGINX_APP/app; }
+
+    location = /stream {
+        default_type text/event-stream;
+        postpone_output 0;
+        ssi on;
+        ssi_types *;
+        return 200 'data: <!--# include virtual="/include" -->';
+    }
+--- init: ::await_gate();
+--- request
+GET /first
+--- response_body
+data: done
+
+
+
+=== TEST 8: queues_wait: an unknown value of event_streams=
+--- config
+    location / { queues_wait acme/shop/app event_streams=off; }
+--- must_die
+--- error_log
+[emerg]
+invalid "event_streams=off"
+
+
+
+=== TEST 9: queues_wait: in a pause, one request waits, and the next gets the error page
 --- http_config
     $TEST_NGINX_QUEUES
     queues_gate acme/shop/app max_concurrency=1 max_waiting=1;

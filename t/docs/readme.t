@@ -6,9 +6,10 @@
 use strict;
 use warnings;
 
-use Digest::SHA 'hmac_sha256_hex';
+use Digest::SHA qw/hmac_sha256_hex sha256_hex/;
 use Test::More;
 
+use NgxQueues::Cli;
 use NgxQueues::Client;
 use NgxQueues::Docs qw/block pages/;
 use NgxQueues::Endpoint;
@@ -22,7 +23,10 @@ my $app = NgxQueues::Endpoint->new(plain => 1);
 my $site = NgxQueues::Client->new(port => $port);
 my $secret = 'whsec_' . 's' x 32;
 my $event = '{"type": "invoice.paid"}';
+my $GUIDE = 'docs/guides/gates.md';
+my $permissions = join ',', slurp("$top/$GUIDE") =~ /`(queues\.[a-z.]+)`/g;
 my $server = NgxQueues::Server->new(start => 0,
+    keys => [ sha256_hex('qk_deploy') . " deploy $permissions acme/shop/*" ],
     http => block('README.md', qr/^queues_signature/)
             =~ s/:3000;/':' . $app->port . ';'/er =~ s/listen \K\d+/127.0.0.1:$port/r);
 
@@ -48,13 +52,65 @@ is($site->get('/_app')->{status}, 404, 'the target is internal');
 $app->on('/page', { hold => 'page', body => 'a page' });
 
 my $request = $site->start(GET => '/page', undef, timeout => 60);
-my $gate = '/v1/organizations/acme/projects/shop/gates/site';
+my $project = '/v1/organizations/acme/projects/shop';
+my $gate = "$project/gates/site";
 
 ok(wait_for(sub { $server->client->get($gate)->{json}{counts}{running} }),
    'another request takes a slot');
 $app->release('page', always => 1);
 is(($site->wait_all([$request], 60))[0]{body}, 'a page', "and gets the application's response");
+is(($app->wait(1, path => $_))[0]{headers}{host}, '127.0.0.1', "$_ has the client's host") for qw{/webhooks /page};
 
+$app->on('/events', { hold_body => 'events', headers => [ 'Content-Type' => 'text/event-stream' ], body => "\n" });
+$app->on('/webhooks', { hold => 'webhooks' });
+
+my @streams;
+
+for my $count (1 .. 50) {
+    push @streams, $site->start(GET => '/events', undef, timeout => 300);
+    $app->wait($count, path => '/events');
+}
+
+is(scalar(grep { webhook_status($secret) == 202 } 1 .. 200), 200, 'a burst of webhooks is stored');
+$app->wait(3, path => '/webhooks');
+is(scalar(grep { $site->get('/page')->{status} == 200 } 1 .. 20), 20, 'pages load beside it and 50 event streams');
+is($server->client->get("$project/queues/inbox")->{json}{counts}{running}, 2, 'only two webhooks run');
+
+subtest "the deploy steps of the gates guide" => sub {
+    my $cli = NgxQueues::Cli->new(server => $server, project => 'acme/shop');
+    my $inbox_state = sub { $cli->ok(qw/subscriptions get inbox --json/)->{json}[0]{state} };
+    my $start_deploy = sub {
+        my ($restart) = @_;
+        my $functions = join '', map { block($GUIDE, $_) } qr/^deploy\(/m, qr/^deploy_with_inbox/;
+
+        return $cli->start({ env => { QUEUES_KEY => 'qk_deploy' }, command => [ 'sh', '-c', join "\n",
+            'queuectl() { ' . $cli->binary . ' "$@"; }', $functions =~ s/\bmodel\b/site/gr,
+            "restart_app() { $restart; }", 'is_ready() { true; }', 'deploy_with_inbox' ] });
+    };
+    my $deploy = $start_deploy->('echo running: $(for name in "queues get inbox" "gates get site"; do '
+                                 . 'queuectl $name --json | jq .counts.running; done)');
+
+    wait_for { $server->access_log =~ m{/pause .*(?:/queues/inbox .*){2}}s };
+    is($server->client->get($gate)->{json}{state}, 'active', 'they wait for the running deliveries');
+    $app->release('webhooks');
+
+    my $result = $cli->end($deploy);
+
+    is($result->{status}, 0, 'they succeed') or diag($result->{err});
+    like($result->{out}, qr/^running: 0 0$/m, 'nothing runs during the restart');
+    $app->release('webhooks', always => 1);
+    ok(scalar($app->wait(201, path => '/webhooks')), 'all webhooks are delivered afterwards');
+
+    isnt($cli->end($start_deploy->('false'))->{status}, 0, 'a failed restart fails them');
+    is($inbox_state->(), 'active', 'and resumes the inbox');
+
+    $cli->ok(split ' ') for 'gates resume site', 'subscriptions pause inbox';
+    is($cli->end($start_deploy->('true'))->{status}, 0, 'they work with a paused inbox');
+    is($inbox_state->(), 'paused', 'which stays paused');
+};
+
+$app->release('events');
+$site->wait_all(\@streams, 60);
 $server->finish;
 
 my ($version) = slurp("$top/src/base/ngx_queues_base_version.h") =~ /"(.+)"/;

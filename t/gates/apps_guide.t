@@ -59,6 +59,14 @@ sub get_from_own_host {
 subtest 'a web application' => sub {
     start_site(site => '127.0.0.1:3000' => 'APP');
 
+    my $browser = get('/events');
+    my $stream = $app->take;
+
+    print { $stream->{socket} } "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n";
+    $site->await_counts(0, 0, 'an event stream holds no slot');
+    close $stream->{socket};
+    response($browser);
+
     my @leaving = map { get('/work') } 1 .. 8;
     my @running = map { $app->take } @leaving;
 

@@ -22,6 +22,7 @@ my @invalid = (
     (map { [ '', "queues_wait o/p/a $_;", qq(invalid "$_") ] } qw/timeout=0 timeout=61m/),
     [ '', 'queues_wait o/p/a bypass=$missing;', 'unknown "missing" variable' ],
     (map { [ '', "queues_wait o/p/a busy_timeout=$_;", qq(invalid "busy_timeout=$_") ] } qw/0 soon/),
+    [ '', 'queues_wait o/p/a event_streams=on;', 'invalid "event_streams=on"' ],
     [ '', 'queues_wait o/p/a busy_timeout=31s;', '"busy_timeout=" above its "timeout=" of 30000ms' ],
     [ '', 'queues_wait app;', 'write ORGANIZATION/PROJECT/GATE' ],
     [ '', 'queues_wait o/p/b;', 'unknown gate: add "queues_gate o/p/b;"' ],

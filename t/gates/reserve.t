@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 
+use IO::Socket::INET;
 use List::Util 'sum';
 use Test::More;
 
@@ -13,6 +14,17 @@ use NgxQueues::Gates;
 use NgxQueues::Wait;
 
 my $files = 'worker_rlimit_nofile 256;';
+my $usual_files = 'worker_rlimit_nofile 1024;';
+my $locations = <<'END';
+keepalive_timeout 1h;
+location = /other { return 200; }
+location = /socket {
+    proxy_http_version 1.1;
+    proxy_set_header Upgrade $http_upgrade;
+    proxy_read_timeout 1h;
+    proxy_pass http://APP;
+}
+END
 
 # "kept" is the range of requests that stay at the gate.
 
@@ -29,6 +41,14 @@ my @cases = (
       clients => 150, kept => [ 70, 96 ], raise => 'worker_rlimit_nofile' },
     { name => 'more slots than connections', node => { connections => 256, gate => 'max_concurrency=500' },
       clients => 300, kept => [ 80, 96 ], raise => 'worker_connections', outcome => '502 unreachable' },
+    { name => 'beside idle connections', node => { connections => 1024, main => $usual_files }, idle => 800,
+      clients => 300, kept => [ 55, 66 ], raise => 'worker_rlimit_nofile' },
+    { name => 'beside WebSockets', node => { connections => 768, main => $usual_files }, sockets => 300,
+      clients => 300, kept => [ 40, 50 ], raise => 'worker_connections' },
+    { name => 'up to 7/8 of the connections', node => { connections => 768 }, sockets => 316,
+      clients => 100, kept => [ 20, 39 ], raise => 'worker_connections' },
+    { name => 'up to 15/16 of the files', node => { connections => 2048, main => $usual_files }, idle => 900,
+      clients => 100, kept => [ 20, 54 ], raise => 'worker_rlimit_nofile' },
 );
 
 sub uri { my ($case, $client) = @_; return "/$client?group=" . ($case->{group} // $client) }
@@ -55,14 +75,51 @@ sub flood {
     return @pending;
 }
 
+# Returns the sockets of the case's idle connections and WebSockets.
+
+sub open_others {
+    my ($site, $case) = @_;
+
+    my @sockets;
+
+    for my $path (('/other') x ($case->{idle} // 0), ('/socket') x ($case->{sockets} // 0)) {
+        my $client = IO::Socket::INET->new('127.0.0.1:' . $site->node->port) or die "connect: $!\n";
+
+        print {$client} "GET $path HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\n\r\n";
+        push @sockets, $client;
+        push @sockets, $site->app->serve(status => 101, body => '', keep => 1) if $path eq '/socket';
+        readline($client) =~ / (?:200|101) / or die "$path has failed\n";
+    }
+
+    return @sockets;
+}
+
+sub check_pause {
+    my ($site) = @_;
+
+    $site->api(POST => '/pause', {});
+
+    my @pending = map { $site->start('/paused') } 1 .. 20;
+
+    $site->await_counts(0, 20) or return;
+    $site->api(POST => '/resume', {});
+    $site->app->serve for @pending;
+    is(statuses(@pending), join(' ', (200) x 20), 'a pause rejects no request');
+    $_->close for @pending;
+
+    return;
+}
+
 sub check {
     my ($case) = @_;
 
     my $site = NgxQueues::Gates->new(workers => 1, gate => 'max_concurrency=2', %{ $case->{node} },
-                                     locations => 'location = /other { return 200; }');
+                                     locations => $locations);
     my $cli = NgxQueues::Cli->new(server => $site->node);
     my $outcome = $case->{outcome} // '503 full';
+    my @open = open_others($site, $case);
 
+    check_pause($site) if @open;
     $site->app->down;
 
     if ($case->{offline}) {
@@ -115,6 +172,7 @@ sub check {
 
     $site->redis->start if $case->{offline};
     $site->await_counts(0, 0);
+    undef @open;
 
     return $site->finish;
 }

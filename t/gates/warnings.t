@@ -12,6 +12,7 @@ use NgxQueues::Server;
 
 my $server = NgxQueues::Server->new(redis => { start => 0 }, start => 0);
 my ($first, $second) = map { "proxy_pass http://127.0.0.1:$_;" } 1, 2;
+my $target = "internal; queues_push_target app o/p/*; proxy_http_version 1.1; $first";
 my $different = qr{in \S+:\d+ covers different upstreams in the locations "/" and "/a"};
 
 # The content of a second location in a gated server, and its warning.
@@ -30,11 +31,14 @@ for my $case (
      qw/remote_addr http_x_tenant tenant/),
     (map { [ "queues_wait o/p/app $_; $first" ] }
      qw/group_id=reports group_id=http_$host bypass=$arg_a bypass=0/),
+    [ "$target queues_wait o/p/app;", qr/no effect on push deliveries.*"max_concurrency=" of "queues_queue"/ ],
+    [ "$target queues_wait off;" ],
+    [ $target ],
     [ "queues_wait o/p/app bypass=off; $first", qr/"bypass=off" .* no request waits/ ])
 {
     my ($content, $warning) = @$case;
 
-    $server->configure(http => 'queues_gate o/p/app; queues_push off;',
+    $server->configure(http => 'queues_gate o/p/app; resolver 127.0.0.1;',
         locations => "queues_wait o/p/app; location / { $first } location /a { $content }");
 
     my ($loads, $output) = $server->test_configuration;

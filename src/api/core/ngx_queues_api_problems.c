@@ -61,14 +61,17 @@ static const ngx_queues_store_problem_t  ngx_queues_problem_recent =
 
 static const ngx_queues_store_problem_t  ngx_queues_problem_application =
     ngx_queues_problem("application_failing", "Application is failing", ERROR,
-        FIRST, "failed", "Check the application, and nginx's error log.");
+        FIRST, "failed", "Check the application, and nginx's error log. "
+        "Abandoned long polls also count, so give their location "
+        "\"queues_wait off\".");
 
 static const ngx_queues_store_problem_t  ngx_queues_problem_admission =
     ngx_queues_problem("requests_rejected", "Requests are rejected", ERROR,
         FIRST, "got no slot",
         "Check the application. If it can take more requests, raise the "
         "gate's limits. If clients give up, set a \"busy_timeout=\" below "
-        "their timeout.");
+        "their timeout. If nginx's error log shows that long polls hold the "
+        "slots, give their location \"queues_wait off\".");
 
 
 static const ngx_queues_store_problem_t  ngx_queues_problem_unreachable =
@@ -84,7 +87,7 @@ static const ngx_queues_store_problem_t  ngx_queues_problem_gate_full =
 
 static const ngx_queues_store_problem_t  ngx_queues_problem_gate_paused =
     ngx_queues_problem("paused", "Paused", WARNING, FIRST,
-        "No request reaches the application until the gate is resumed.",
+        "Requests wait until the gate is resumed. Push deliveries continue.",
         "Resume it before the waiting requests time out.");
 
 

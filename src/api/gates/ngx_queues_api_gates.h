@@ -19,10 +19,12 @@ struct ngx_queues_wait_conf_s {
     ngx_msec_t                    busy_timeout; /* or 0 */
     ngx_http_complex_value_t     *group;        /* or NULL */
     ngx_http_complex_value_t     *bypass;       /* or NULL */
+    ngx_uint_t                    releases_event_streams;
 
     u_char                       *file;
     ngx_uint_t                    line;
     ngx_uint_t                    has_handler;  /* in any of its locations */
+    ngx_uint_t                    in_push_target;   /* and not inherited */
 
     /* the first location with an upstream, and one with a different upstream */
     ngx_http_upstream_srv_conf_t *upstream;
@@ -124,7 +126,8 @@ ngx_int_t ngx_queues_api_gates_check(ngx_conf_t *cf,
 /* _warnings.c */
 
 /* Records what a merged location has that can wait. */
-void ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *qlcf);
+void ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
+    ngx_queues_conf_loc_t *qlcf);
 
 /* Warns if a queues_wait does not do what it seems to. */
 void ngx_queues_gate_check_wait(ngx_conf_t *cf, ngx_queues_wait_conf_t *wait);

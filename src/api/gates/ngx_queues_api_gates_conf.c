@@ -61,6 +61,9 @@ static const ngx_queues_param_t  ngx_queues_wait_params[] = {
       ngx_queues_param_field(ngx_queues_wait_conf_t, group) },
     { "bypass", ngx_queues_param_complex,
       ngx_queues_param_field(ngx_queues_wait_conf_t, bypass) },
+    { "event_streams", ngx_queues_param_word,
+      ngx_queues_param_field(ngx_queues_wait_conf_t, releases_event_streams),
+      .words = (const char *const []) { "hold", "release", NULL } },
     { .name = NULL }
 };
 

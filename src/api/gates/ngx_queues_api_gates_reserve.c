@@ -2,6 +2,8 @@
 /*
  * Requests that wait or reconnect leave a quarter of the worker's connections
  * and open files, so that a stopped application takes down no other site.
+ * A few may wait within that quarter, or idle connections and WebSockets would
+ * leave no place for the first waiter.
  */
 
 #include "ngx_queues_api_gates.h"
@@ -13,6 +15,14 @@
  */
 #define NGX_QUEUES_GATE_SHARE          12
 #define NGX_QUEUES_GATE_FURTHER_SHARE  11
+
+/*
+ * While the waiters fit into the first share, the other two apply.  From 15/16
+ * of its connections, nginx closes those that have not sent their request yet.
+ */
+#define NGX_QUEUES_GATE_FEW_WAITERS      1
+#define NGX_QUEUES_GATE_MAX_CONNECTIONS  14
+#define NGX_QUEUES_GATE_MAX_FILES        15
 
 #define ngx_queues_gate_used_connections()                                    \
     (ngx_cycle->connection_n - ngx_cycle->free_connection_n                   \
@@ -94,6 +104,26 @@ ngx_queues_gate_affords(ngx_queues_gate_request_t *gated, const char *shortage)
 }
 
 
+static ngx_uint_t
+ngx_queues_gate_has_few_waiters(ngx_http_request_t *r)
+{
+    ngx_uint_t               waiters;
+    ngx_queues_gate_t       *gate;
+    ngx_queues_conf_main_t  *qmcf;
+
+    qmcf = ngx_http_get_module_main_conf(r, ngx_queues_module);
+    waiters = 0;
+
+    for (gate = qmcf->gates; gate; gate = gate->next) {
+        waiters += gate->row->waiting;
+    }
+
+    return ngx_queues_gate_shortage(waiters, waiters,
+                                    NGX_QUEUES_GATE_FEW_WAITERS)
+           == NULL;
+}
+
+
 ngx_uint_t
 ngx_queues_gate_affords_wait(ngx_queues_gate_request_t *gated)
 {
@@ -112,6 +142,16 @@ ngx_queues_gate_affords_wait(ngx_queues_gate_request_t *gated)
              && ngx_queues_ticket_follows_group(&gated->ticket)))
     {
         shortage = ngx_queues_gate_shortage(busy, files, NGX_QUEUES_GATE_SHARE);
+    }
+
+    if (shortage && ngx_queues_gate_has_few_waiters(gated->request)) {
+        shortage = ngx_queues_gate_shortage(busy, 0,
+                                            NGX_QUEUES_GATE_MAX_CONNECTIONS);
+
+        if (shortage == NULL) {
+            shortage = ngx_queues_gate_shortage(0, files,
+                                                NGX_QUEUES_GATE_MAX_FILES);
+        }
     }
 
     return ngx_queues_gate_affords(gated, shortage);

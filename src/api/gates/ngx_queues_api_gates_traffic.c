@@ -11,6 +11,12 @@
 /* ms for a call, from which Redis is a likely cause of rejections */
 #define NGX_QUEUES_GATE_SLOW      100
 
+/* ms in a slot, from which a request is a likely cause of rejections */
+#define NGX_QUEUES_GATE_LONG      5000
+
+/* bytes of that request's path in the log, before escaping */
+#define NGX_QUEUES_GATE_PATH_MAX  200
+
 
 static const char *
 ngx_queues_gate_rejection(ngx_queues_gate_request_t *gated,
@@ -30,28 +36,75 @@ ngx_queues_gate_rejection(ngx_queues_gate_request_t *gated,
 }
 
 
+/* A long poll looks like slow work, and only its path tells them apart. */
+
+static u_char *
+ngx_queues_gate_describe_oldest(ngx_queues_gate_t *gate, u_char *p,
+    u_char *last)
+{
+    u_char                     *end, escaped[3 * NGX_QUEUES_GATE_PATH_MAX];
+    ngx_str_t                   path;
+    ngx_msec_t                  held;
+    ngx_queues_gate_request_t  *oldest;
+
+    if (ngx_queue_empty(&gate->running)) {
+        return p;
+    }
+
+    oldest = ngx_queue_data(ngx_queue_head(&gate->running),
+                            ngx_queues_gate_request_t, ticket.queue);
+    held = ngx_current_msec - oldest->ticket.since - oldest->waited;
+
+    if (!oldest->admitted || held < NGX_QUEUES_GATE_LONG) {
+        return p;
+    }
+
+    /* after try_files, r->uri is the same for every page */
+
+    path = oldest->request->unparsed_uri;
+    path.len = ngx_min(path.len, NGX_QUEUES_GATE_PATH_MAX);
+
+    end = ngx_strlchr(path.data, path.data + path.len, '?');
+    if (end) {
+        path.len = end - path.data;
+    }
+
+    /* this type keeps the client's own escapes */
+
+    end = (u_char *) ngx_escape_uri(escaped, path.data, path.len,
+                                    NGX_ESCAPE_REFRESH);
+
+    return ngx_slprintf(p, last, "; \"%*s\" has held a slot for %M s",
+                        (size_t) (end - escaped), escaped, held / 1000);
+}
+
+
 void
 ngx_queues_gate_log_rejection(ngx_queues_gate_request_t *gated,
     ngx_queues_gate_outcome_e outcome)
 {
-    ngx_log_t *log = gated->request->connection->log;
     ngx_queues_gate_t *gate = gated->ticket.gate;
-    const char *reason = ngx_queues_gate_rejection(gated, outcome);
 
-    if (gate->latency < NGX_QUEUES_GATE_SLOW || gate->offline
-        || ngx_queues_gate_is_paused(gate))
+    u_char  *p, *last, causes[NGX_MAX_ERROR_STR];
+
+    p = causes;
+    last = causes + sizeof(causes);
+
+    if (gate->latency >= NGX_QUEUES_GATE_SLOW && !gate->offline
+        && !ngx_queues_gate_is_paused(gate))
     {
-        ngx_log_error(NGX_LOG_WARN, log, 0,
-                      "gate \"%V\" rejected the request: %s", &gate->path,
-                      reason);
-        return;
+        p = ngx_slprintf(p, last,
+                         ", and the last call to Redis took %M ms; check "
+                         "Redis and its network, because a slot stays unused "
+                         "that long after each request", gate->latency);
     }
 
-    ngx_log_error(NGX_LOG_WARN, log, 0,
-                  "gate \"%V\" rejected the request: %s, and the last call to "
-                  "Redis took %M ms; check Redis and its network, because a "
-                  "slot stays unused that long after each request",
-                  &gate->path, reason, gate->latency);
+    p = ngx_queues_gate_describe_oldest(gate, p, last);
+
+    ngx_log_error(NGX_LOG_WARN, gated->request->connection->log, 0,
+                  "gate \"%V\" rejected the request: %s%*s", &gate->path,
+                  ngx_queues_gate_rejection(gated, outcome),
+                  (size_t) (p - causes), causes);
 }
 
 

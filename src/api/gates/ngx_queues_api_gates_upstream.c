@@ -443,6 +443,18 @@ ngx_queues_gate_swallow(ngx_queues_gate_request_t *gated)
 }
 
 
+static ngx_uint_t
+ngx_queues_gate_is_event_stream(ngx_str_t *type)
+{
+    static ngx_str_t  name = ngx_string("text/event-stream");
+
+    return type->len >= name.len
+           && ngx_strncasecmp(type->data, name.data, name.len) == 0
+           && (type->len == name.len
+               || ngx_strchr("; \t", type->data[name.len]));
+}
+
+
 static ngx_int_t
 ngx_queues_gate_header_filter(ngx_http_request_t *r)
 {
@@ -468,7 +480,10 @@ ngx_queues_gate_header_filter(ngx_http_request_t *r)
     if (gated->cache.update == NULL
         && (gated->upstream.started == NULL
             || gated->upstream.started->cleanup == NULL
-            || r->headers_out.status == NGX_HTTP_SWITCHING_PROTOCOLS))
+            || r->headers_out.status == NGX_HTTP_SWITCHING_PROTOCOLS
+            || (gated->conf->releases_event_streams
+                && ngx_queues_gate_is_event_stream(
+                                               &r->headers_out.content_type))))
     {
         ngx_queues_gate_release(gated);
     }

@@ -40,8 +40,31 @@ ngx_queues_gate_find_upstream(ngx_conf_t *cf)
 }
 
 
+static ngx_uint_t
+ngx_queues_gate_is_push_target(ngx_conf_t *cf)
+{
+    ngx_http_conf_ctx_t *ctx = cf->ctx;
+
+    ngx_uint_t                 i;
+    ngx_queues_conf_main_t    *qmcf;
+    ngx_queues_conf_target_t  *targets;
+
+    qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
+    targets = qmcf->push.targets.elts;
+
+    for (i = 0; i < qmcf->push.targets.nelts; i++) {
+        if (targets[i].ctx->loc_conf == ctx->loc_conf) {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
 void
-ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *qlcf)
+ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
+    ngx_queues_conf_loc_t *qlcf)
 {
     ngx_queues_wait_conf_t *wait = qlcf->wait;
 
@@ -57,6 +80,10 @@ ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *qlcf)
     }
 
     wait->has_handler = 1;
+
+    if (wait != prev->wait && ngx_queues_gate_is_push_target(cf)) {
+        wait->in_push_target = 1;
+    }
 
     /* an "if" block cannot have its own queues_wait */
 
@@ -125,6 +152,15 @@ ngx_queues_gate_check_wait(ngx_conf_t *cf, ngx_queues_wait_conf_t *wait)
                       "\"queues_wait %V\" in %s:%ui has no effect: move it "
                       "to the location that has \"proxy_pass\" or another "
                       "\"*_pass\"", &wait->path, wait->file, wait->line);
+    }
+
+    if (wait->in_push_target) {
+        ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                      "\"queues_wait %V\" in %s:%ui has no effect on push "
+                      "deliveries: limit them with \"max_concurrency=\" of "
+                      "\"queues_queue\", and give the push target a location "
+                      "without \"queues_wait\"",
+                      &wait->path, wait->file, wait->line);
     }
 
     if (wait->other_location) {
