@@ -301,13 +301,14 @@ compile-commands: $(BUILD)/objs/Makefile
 
 RELEASES := $(BUILD)/release/built $(BUILD)/release-0.2.0/built \
             $(BUILD)/release-0.3.0/built $(BUILD)/release-0.4.0/built \
-            $(BUILD)/release-0.5.0/built
+            $(BUILD)/release-0.5.0/built $(BUILD)/release-0.6.0/built
 
 $(BUILD)/release/built:       COMMIT = 3a8849c
 $(BUILD)/release-0.2.0/built: COMMIT = 74255eb
 $(BUILD)/release-0.3.0/built: COMMIT = d4e971f0
 $(BUILD)/release-0.4.0/built: COMMIT = 48a05c4a
 $(BUILD)/release-0.5.0/built: COMMIT = 5f9a5fd3
+$(BUILD)/release-0.6.0/built: COMMIT = 8067848d
 
 $(RELEASES): t/tools/release | install-build install-cli
 	@echo 'Building the released commit $(COMMIT)'

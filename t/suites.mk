@@ -11,7 +11,8 @@ ALL_TESTS := $(filter-out t/deb/%,$(call tests,*/* */*/*))
 # These need Node.js, Python, Go, PHP, Chromium, Prometheus, systemd or
 # third-party nginx modules.
 
-TOOL_TESTS := $(call tests,dashboard/dashboard docs/guides_* docs/docs \
+TOOL_TESTS := $(call tests,dashboard/dashboard dashboard/site docs/readme compat/*/*package* \
+    docs/guides_* docs/docs \
     docs/cli_docs docs/shapes docs/run docs/examples docs/backup* docs/harness \
     docs/node docs/python packages/* docs/openapi pubsub/grpc_* compat/grpc \
     admin/prometheus admin/agreement pubsub/*client pubsub/push_oidc push/clients \
@@ -102,7 +103,7 @@ TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
 # sanitizers of their own, test other programs, or need dynamic modules.
 
 UNSANITIZED_TESTS := $(call tests,engine/*/* source/* docs/* packages/* \
-    compat/* compat/*/* unit/* fuzz/fuzz cli/help dashboard/dashboard \
+    compat/* compat/*/* unit/* fuzz/fuzz cli/help dashboard/dashboard dashboard/site \
     push/clients push/location_modules */*client)
 
 VALKEY_TESTS ?= $(call tests,redis/* engine/*/* queues/history)
@@ -130,7 +131,7 @@ REPLIES_SOAK := $(call tests,soak/replies soak/reloads soak/gates)
 
 PACKAGES_SOAK := $(call tests,packages/faults)
 
-OLD_UPGRADE_TESTS := $(filter-out t/compat/0.5.0/%, \
+OLD_UPGRADE_TESTS := $(filter-out t/compat/0.6.0/%, \
                          $(call tests,compat/* compat/*/*))
 
 # It also runs these, whose npm packages take minutes to install.

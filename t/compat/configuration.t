@@ -58,8 +58,8 @@ sub loads_in_http {
     return loads($name, sub { $server->configure(module => $_[0], http => $text) });
 }
 
-for my $file (qw{one-server/nginx.conf tls-http2/nginx.conf two-hosts/nginx.conf
-                 several-nodes/node.conf})
+for my $file (qw{two-hosts/nginx.conf several-nodes/node.conf},
+              release_at_least('0.6.0') ? () : qw{one-server/nginx.conf tls-http2/nginx.conf})
 {
     loads($file, sub {
         local $ENV{NGX_QUEUES_MODULE} = $_[0];
@@ -69,9 +69,25 @@ for my $file (qw{one-server/nginx.conf tls-http2/nginx.conf two-hosts/nginx.conf
     });
 }
 
-loads_in_http('the Debian files', join '', map {
-    slurp(release_dir() . "/docs/examples/debian/$_.conf")
-} qw/queues guides/);
+sub released { my ($path) = @_; return slurp(release_dir() . "/$path") || die "$path is missing\n" }
+
+my $guides = released('docs/examples/debian/guides.conf');
+
+if (release_at_least('0.6.0')) {
+    my ($http, $locations) = released('docs/deploy.md') =~ /queues\.conf <<'END'\n(.*?)^END$/msg;
+    my ($readme) = released('README.md') =~ /^```nginx\n(.*?)^```/ms;
+    my $setup = join '', $http =~ /^(queues_(?:redis|secret_file|api_keys) .*\n)/mg;
+
+    spurt("$_/stripe.secret", "whsec_$secret\n", oct 600) for $etc, $server->dir;
+    spurt($server->dir . '/proxy_params', 'proxy_set_header Host $host;');
+
+    loads_in_http('the deployment guide', "$http server { listen 127.0.0.1:8081; $locations }");
+    loads_in_http('the README', $setup . $readme =~ s/listen \K80/127.0.0.1:8080/r);
+    loads_in_http('the Debian file', $guides);
+
+} else {
+    loads_in_http('the Debian files', released('docs/examples/debian/queues.conf') . $guides);
+}
 
 spurt("$etc/oidc.pem", slurp(NgxQueues::Jwt->rsa->{file} . '.key'), oct 600);
 
@@ -282,6 +298,23 @@ END
     loads_in_http('inbox.conf with unverified TLS',
                   $unverified . slurp(release_dir() . '/docs/examples/inbox.conf'));
 }
+
+$complete .= <<'END' if release_at_least('0.6.0');
+queues_redis_accept shared_database secret_mismatch backlog_mismatch removed_parameter;
+queues_push_allow_http 10.0.0.0/8;
+queues_queue acme/shop/results priorities=on finished_retention=1h;
+queues_signature text_key standard key=text;
+queues_signature outgoing hmac header=X-Mac "format=t={time},v1={mac}" "text={time}.{body}";
+
+server {
+    listen 127.0.0.1:8083;
+
+    location / {
+        queues_wait acme/shop/app busy_timeout=5s bypass=$arg_own;
+        proxy_pass http://127.0.0.1:3000;
+    }
+}
+END
 
 loads_in_http('a cluster', <<'END');
 queues_redis 127.0.0.1:7000 127.0.0.1:7001;

@@ -11,7 +11,7 @@ use strict;
 use warnings;
 
 use Digest::SHA qw/hmac_sha256_hex sha256_hex/;
-use JSON::PP 'encode_json';
+use JSON::PP qw/decode_json encode_json/;
 use MIME::Base64 qw/decode_base64 encode_base64/;
 use Test::More;
 
@@ -103,6 +103,8 @@ location /gated/ {
 }
 END
 }
+
+$features{http} .= "queues_signature outgoing hmac header=X-Mac;\n" if release_at_least('0.6.0');
 
 my $site = NgxQueues::Release->new(redis => { aof => 1 }, acl => release_at_least('0.4.0'),
                                    $first_release ? () : %features);
@@ -1018,6 +1020,84 @@ $since_0_5{'paused-gate'} = sub {
 };
 
 %scenarios = (%scenarios, %since_0_5) if release_at_least('0.5.0');
+
+my %since_0_6;
+
+$since_0_6{results} = sub {
+    my $queue = queue(finishedRetentionSeconds => 3600);
+    my @ids = $queue->send(qw/finished running/);
+    my ($finished, $running) = $queue->drain;
+    my $report = sub {
+        my ($route, $job, %fields) = @_;
+
+        expect($client->post("/v1/receipts/$route",
+                             { entries => [ { receiptHandle => $job->{receiptHandle}, %fields } ] }), 200);
+    };
+
+    $report->(reply => $finished, status => 200, body => 'first');
+    $report->(visibility => $running, visibilityTimeoutSeconds => 600, progress => 40);
+    view(map { $queue->path("/messages$_") } '?state=finished', map { "/$_" } @ids);
+
+    return sub {
+        is($queue->get("/messages/$ids[1]")->{json}{progress}, 40, 'the progress is kept');
+        $report->(reply => $running, status => 200, body => 'second');
+        is(bodies(map { $queue->get("/messages/$_")->{json}{reply} } @ids), 'first second',
+           'both jobs have their results');
+    };
+};
+
+$since_0_6{priorities} = sub {
+    my $queue = queue(priorities => \1);
+
+    $queue->send('plain', { body => 'low', priority => 1 }, { body => 'high', priority => 9 });
+    view($queue->path, $queue->path('/messages'));
+
+    return sub {
+        $queue->send({ body => 'middle', priority => 5 });
+        is(bodies($queue->drain), 'high middle low plain', 'the highest goes first');
+    };
+};
+
+$since_0_6{'unique-jobs'} = sub {
+    my $queue = queue();
+    my %unique = (key => 'k', ifExists => 'keepUnfinished');
+
+    $queue->send({ body => 'first', %unique });
+
+    my @running = $queue->receive;
+
+    return sub {
+        $queue->post('/messages', { body => 'duplicate', %unique });
+        is($queue->counts, '0 1 0', 'a running job keeps its key');
+        $queue->ack(@running);
+        $queue->send({ body => 'next', %unique });
+        is(bodies($queue->drain), 'next', 'until it has finished');
+    };
+};
+
+$since_0_6{'own-signature-and-reports'} = sub {
+    my $reports = queue();
+    my $hook = $site->subscribe(queue => queue(), format => 'raw');
+
+    $hook->update(reportQueueId => $reports->name, target => {
+        signature => { name => 'outgoing', secret => 'k' }, attributeHeaders => { 'X-Event' => 'type' } });
+    $hook->send({ body => 'first', attributes => { type => 'ordered' } });
+    wait_for { $reports->counts eq '1 0 0' } 60;
+    expect($hook->queue->post('/pause', {}), 200);
+    $hook->send({ body => 'second', attributes => { type => 'paid' } });
+    view($hook->{at});
+
+    return sub {
+        $hook->queue->post('/resume', {});
+        ok($hook->done, 'the stored event is delivered');
+        is(join(' ', @{ ($hook->requests)[-1]{headers} }{qw/x-mac x-event/}),
+           hmac_sha256_hex('second', 'k') . ' paid', 'with the signature and its header');
+        is(join(' ', map { decode_json($_->{body})->{attributes}{type} } $reports->drain),
+           'ordered paid', 'both deliveries have a report');
+    };
+};
+
+%scenarios = (%scenarios, %since_0_6) if release_at_least('0.6.0');
 
 sub run_scenarios {
     my ($round, $writer, $get_reader) = @_;

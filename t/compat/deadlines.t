@@ -271,6 +271,40 @@ $since_0_5{'job for next year'} = sub {
 
 %scenarios = (%scenarios, %since_0_5) if release_at_least('0.5.0');
 
+my %since_0_6;
+
+$since_0_6{'schedule from the API'} = sub {
+    my ($site) = @_;
+    my $cron = strftime('%M %H * * *', gmtime time + $HOUR);
+    my $queue = queue($site, schedules => [ { name => 'daily', cron => $cron, body => 'run' } ]);
+
+    return sub {
+        is($queue->get->{json}{schedules}[0]{cron}, $cron, 'it is kept');
+        is($queue->counts, '0 0 0', 'and does not run early');
+    }, sub {
+        is(wait_for(sub { bodies($queue->drain) }, 60), 'run', 'it runs once');
+    };
+};
+
+$since_0_6{'records of finished jobs'} = sub {
+    my ($site) = @_;
+    my @paths;
+
+    for my $retention ($HOUR, $DAY) {
+        my $queue = queue($site, finishedRetentionSeconds => $retention);
+
+        push @paths, map { $queue->path("/messages/$_") } $queue->send('done');
+        $queue->ack($queue->receive);
+    }
+
+    my $statuses = sub { join ' ', map { $site->client->get($_)->{status} } @paths };
+
+    return sub { is($statuses->(), '200 200', 'both are kept') },
+           sub { is($statuses->(), '404 200', 'one has expired') };
+};
+
+%scenarios = (%scenarios, %since_0_6) if release_at_least('0.6.0');
+
 my %features;
 
 if (release_at_least('0.4.0')) {

@@ -14,8 +14,10 @@ use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Release qw/release_dir release_at_least differences/;
 use NgxQueues::Wait;
 
+my $http = 'queues_gate acme/shop/app;'
+           . (release_at_least('0.6.0') ? 'queues_signature acme hmac header=X-Mac;' : '');
 my $site = NgxQueues::Release->new(
-    release_at_least('0.5.0') ? (acl => 1, http => 'queues_gate acme/shop/app;') : ());
+    release_at_least('0.5.0') ? (acl => 1, http => $http) : ());
 my $release = $site->server;
 my $current = $site->current(accept => '');
 
@@ -227,6 +229,31 @@ gates list
 END
 }
 
+if (release_at_least('0.6.0')) {
+    my $dir = temp_dir();
+
+    spurt("$dir/schedules", '[{"name": "leap-day", "cron": "0 9 29 2 *"}]');
+    spurt("$dir/secret", 'the secret of a customer', oct 600);
+
+    push @script, split /\n(?! )/, <<"END";
+queues create attempts
+queues create videos --priorities on --finished-retention 1d --schedules-file $dir/schedules
+send videos urgent --priority 9 --job-key clip
+receive videos --visibility-timeout 40m
+send videos again --job-key clip --if-exists keepUnfinished
+change-visibility HANDLE --visibility-timeout 40m --progress 50
+peek videos --state running
+ack HANDLE
+peek videos --state finished
+subscriptions create videos --url https://hooks.example.com/videos --paused --format raw
+    --attribute-header X-Event=type --signature acme --signature-secret-file $dir/secret
+    --report-queue attempts
+subscriptions update videos --no-attribute-headers --no-signature --no-report-queue
+queues delete videos --yes
+queues delete attempts --yes
+END
+}
+
 sub run_script {
     my ($node, $version) = @_;
     my $queuectl = $site->queuectl($node, $version);
@@ -245,6 +272,10 @@ sub run_script {
 my $expected = run_script($release, 'release');
 my $volatile = qr/(?:^id|Ids?|_id|At|Time|andle|Secret|AgeSeconds|estMessage|Timestamp)$
                   | ^(?:queue|subscription|pausedUntil|ezgh\.deadLetterSourceQueue)$/x;
+
+# The wording of a problem can change.
+
+delete $_->{message} for map { @{ $_->{problems} // [] } } @{ $expected->{'gates get app'} // [] };
 
 for my $pairing ([$current, 'release'], [$current, 'current'], [$release, 'current']) {
     is_deeply([differences($expected, run_script(@$pairing), $volatile)], [],

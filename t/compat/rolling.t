@@ -10,7 +10,7 @@ use Test::More;
 
 use NgxQueues::Api 'expect';
 use NgxQueues::Pubsub;
-use NgxQueues::Release;
+use NgxQueues::Release 'release_dir';
 use NgxQueues::Wait;
 
 my $site = NgxQueues::Release->new;
@@ -70,14 +70,19 @@ is(join(' ', map { $_->{name} } @{ $new->get($queues)->{json}{queues} }),
    'fifo standard', 're-created queues survive the loss of the name index');
 is($new->delete("$queues/$_")->{status}, 204, "$_: deleted") for sort keys %ids;
 
-ok(wait_for(sub { $redis->call(qw(INFO commandstats)) =~ /client\|list/ }, 60),
-   'the current node looks for unused libraries');
-expect($new->get($queues), 200) for 1, 2;
-is(libraries(), 2, 'the library of a running node stays');
+SKIP: {
+    skip 'the release has the same function library', 3
+        if !qx{diff -rq $NgxQueues::Process::top/redis ${\ release_dir()}/redis};
 
-$release->quit;
-$current->reload;
-ok(wait_for(sub { libraries() == 1 }, 60), 'it is removed after the node exits');
+    ok(wait_for(sub { $redis->call(qw(INFO commandstats)) =~ /client\|list/ }, 60),
+       'the current node looks for unused libraries');
+    expect($new->get($queues), 200) for 1, 2;
+    is(libraries(), 2, 'the library of a running node stays');
+
+    $release->quit;
+    $current->reload;
+    ok(wait_for(sub { libraries() == 1 }, 60), 'it is removed after the node exits');
+}
 
 $current->finish;
 $site->finish;

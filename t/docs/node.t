@@ -17,7 +17,7 @@ use NgxQueues::Server;
 my $top = $NgxQueues::Process::top;
 my $server = NgxQueues::Server->new;
 my $home = temp_dir();
-my @blocks = blocks('docs/jobs/node.md');
+my @blocks = blocks("$NgxQueues::Packages::PAGES/node.md");
 
 # A program's first line names its file.
 

@@ -15,7 +15,7 @@ use NgxQueues::Server;
 
 my $server = NgxQueues::Server->new(server => 'location /gone { return 410; }');
 my $home = temp_dir();
-my @blocks = blocks('docs/jobs/python.md');
+my @blocks = blocks("$NgxQueues::Packages::PAGES/python.md");
 
 # A program's first line names its file. Using Debian's pip saves the seconds that
 # it takes to install another.

@@ -29,7 +29,7 @@ use NgxQueues::Process qw/spawn gone reap slurp spurt temp_dir/;
 use NgxQueues::Relay;
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/relay_locations scenario script_ok @LANGUAGES $PYTHON %PYTHON_ENV/;
+our @EXPORT_OK = qw/relay_locations scenario script_ok @LANGUAGES @SCENARIO_FILES $PYTHON %PYTHON_ENV/;
 
 my $top = $NgxQueues::Process::top;
 my $projects = 0;
@@ -39,8 +39,13 @@ our $PYTHON = $ENV{PACKAGE_PYTHON} // '/usr/bin/python3';
 our %PYTHON_ENV = (PYTHONPATH => "$top/src/clients/python", PYTHONDONTWRITEBYTECODE => '',
                    PYTHONPYCACHEPREFIX => "$top/build/pycache");
 
-my %COMMAND = (node => ['node', "$top/t/packages/driver.mjs"],
-               python => [$PYTHON, "$top/t/packages/driver.py"]);
+our @SCENARIO_FILES = map { "t/packages/$_.t" } qw/queue outcomes slots/;
+
+# t/compat points these to a release: the tree with the packages and their
+# drivers, and the folder with their pages.
+
+our $TREE = $top;
+our $PAGES = 'docs/jobs';
 
 sub scenario {
     my ($server, $title, $steps) = @_;
@@ -92,9 +97,13 @@ sub new {
     open $self->{out}, '+>', "$dir/out" or die "$dir/out: $!\n";
     $self->{in}->autoflush(1);
 
+    my %command = (node => ['node', "$TREE/t/packages/driver.mjs"],
+                   python => [$PYTHON, "$TREE/t/packages/driver.py"]);
+
     $self->{pid} = spawn({ out => "$dir/out", env => {
-        %PYTHON_ENV, QUEUES_URL => $server->url, QUEUES_KEY => $server->key, %env,
-    } }, 'sh', '-c', 'exec "$@" <"$0/in" 2>>"$0/log"', $dir, @{ $COMMAND{$language} });
+        %PYTHON_ENV, PYTHONPATH => "$TREE/src/clients/python",
+        QUEUES_URL => $server->url, QUEUES_KEY => $server->key, %env,
+    } }, 'sh', '-c', 'exec "$@" <"$0/in" 2>>"$0/log"', $dir, @{ $command{$language} });
 
     return $self;
 }

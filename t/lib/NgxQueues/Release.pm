@@ -26,7 +26,7 @@ use NgxQueues::Cli;
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 
 our @EXPORT_OK = qw/release_dir release_module release_version release_at_least
-                    release_acl run_against differences/;
+                    release_acl run_against run_file differences/;
 
 my $release_version = '0.1.0';
 
@@ -61,7 +61,13 @@ sub release_acl {
 sub run_against {
     ($release_version) = @_;
 
-    my $test = "$NgxQueues::Process::top/t/compat/" . ($0 =~ s{.*/}{}r);
+    return run_file('t/compat/' . ($0 =~ s{.*/}{}r));
+}
+
+sub run_file {
+    my ($path) = @_;
+
+    my $test = "$NgxQueues::Process::top/$path";
 
     -e $test or die "$test does not exist\n";
     do $test;

@@ -1,0 +1,19 @@
+#!/usr/bin/perl
+
+# The current packages pass the scenarios against the release's server.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Packages '@SCENARIO_FILES';
+use NgxQueues::Release qw/release_at_least release_module run_file/;
+
+plan skip_all => 'the release has no packages' if !release_at_least('0.6.0');
+
+local $ENV{NGX_QUEUES_MODULE} = release_module();
+
+subtest $_, \&run_file, $_ for @SCENARIO_FILES;
+
+done_testing;

@@ -1,0 +1,19 @@
+#!/usr/bin/perl
+
+# The release's packages pass the scenarios against the current server.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Packages '@SCENARIO_FILES';
+use NgxQueues::Release qw/release_at_least release_dir run_file/;
+
+plan skip_all => 'the release has no packages' if !release_at_least('0.6.0');
+
+local $NgxQueues::Packages::TREE = release_dir();
+
+subtest $_, \&run_file, $_ for @SCENARIO_FILES;
+
+done_testing;
