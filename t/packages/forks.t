@@ -54,7 +54,7 @@ for my $method (qw/fork forkserver spawn/) {
         $users{$_}{ $job->{process} } = 1 for @{ $job->{sessions} };
     }
 
-    is_deeply([ map { $_->{rows} } @jobs ], [ map { [ $_, $_ ] } 0 .. 99 ], "$method: 100 jobs read their own rows")
+    is_deeply([ map { $_->{rows} } @jobs ], [ map { [ ($_) x 4 ] } 0 .. 99 ], "$method: 100 jobs read their own rows")
         or diag(slurp($out));
     is(scalar(grep { keys %$_ > 1 } values %users), 0, 'no connection is shared');
     is_deeply($run->{after}, $run->{before}, "the parent's connections stay open");

@@ -3,6 +3,7 @@
 The environment has START_METHOD and DATABASE_URL.
 """
 
+import asyncio
 import gc
 import json
 import multiprocessing
@@ -10,6 +11,7 @@ import os
 import threading
 
 import sqlalchemy
+from sqlalchemy.ext.asyncio import create_async_engine
 
 from ngx_queues import Queue, Worker
 
@@ -30,10 +32,16 @@ def sessions():
         connection.close()
 
 
-def query(job):
+async def select_async(number):
+    async with async_engine.connect() as connection:
+        return await connection.scalar(sqlalchemy.text(f"SELECT {number}"))
+
+
+async def query(job):
+    rows = await asyncio.gather(select_async(job.data), select_async(job.data))
     if job.data == 0:
         engines[0].dispose()
-    return {"rows": [select(each, job.data) for each in engines],
+    return {"rows": rows + [select(each, job.data) for each in engines],
             "kept": select(in_memory, "count(*) FROM kept"),
             "process": os.getpid(), "sessions": sessions()}
 
@@ -43,6 +51,7 @@ engines = [sqlalchemy.create_engine(URL),
            sqlalchemy.create_engine(URL, pool_pre_ping=True)]
 pool = sqlalchemy.create_engine(URL).pool.recreate()
 own_sessions = sessions()
+async_engine = create_async_engine(URL.replace("psycopg2", "asyncpg"))
 in_memory = sqlalchemy.create_engine("sqlite://")
 with in_memory.begin() as setup:
     setup.execute(sqlalchemy.text("CREATE TABLE kept AS SELECT 1"))

@@ -22,6 +22,8 @@ STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
 # The end of a pipe signals the end of a process, so no other may inherit it.
 _private_pipes: weakref.WeakSet[Connection] = weakref.WeakSet()
+# A connection's destructor could end the parent's session.
+_parents_connections: list[object] = []
 
 
 def _close_private_pipes() -> None:
@@ -119,12 +121,13 @@ def _ignore_stop_signals() -> None:
 
 
 def _drop_inherited_connections() -> None:
-    """A fork server has connections too, if it has imported the application."""
     method = multiprocessing.get_start_method()
-    if method == "forkserver":
-        _django.close_connections()  # the fork server never uses them again
-    if method != "spawn":
-        _sqlalchemy.replace_pools()
+    if method == "fork":
+        _parents_connections.extend(_sqlalchemy.empty_pools())
+    elif method == "forkserver":
+        # Imports opened these, here or in the fork server, so they may close.
+        _django.close_connections()
+        _sqlalchemy.empty_pools()
 
 
 def _serve(pipe: Connection, lifeline: Connection,
