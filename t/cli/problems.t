@@ -15,7 +15,7 @@ use NgxQueues::Server;
 
 my $dir = temp_dir();
 my $server = NgxQueues::Server->new(locations => <<"END");
-location ~ /projects/mock/ { alias $dir/response; }
+location ~ /projects/mock/. { alias $dir/response; }
 location / { queues_api; }
 END
 my $cli = NgxQueues::Cli->new(server => $server);

@@ -16,6 +16,8 @@ my $server = NgxQueues::Server->new(locations => <<"END");
 location /v1/organizations/ { queues_api; }
 location /                  { proxy_pass http://127.0.0.1:${\ $app->port}; }
 location /logs/             { rewrite ^/logs(.*) \$1 break; queues_queen_api o/p; }
+location /dropped/          { if (\$http_authorization = "") { return 444; } return 200 '{"queues":[]}'; }
+location /only/api/v1/      { queues_queen_api o/p; }
 location /guarded/ {
     if (\$http_authorization = "") { return 401; }
     proxy_pass http://127.0.0.1:%%PORT%%/logs/;
@@ -39,6 +41,10 @@ $cli->ok(split ' ') for 'queues create q', 'queues list', 'queues get q', 'gates
 
 is_deeply([ map { $_->{headers}{authorization} } $app->requests ], [ (undef) x 20 ],
           'the application got only the probes');
+is($cli->run({ env => { QUEUES_URL => $server->url . '/dropped' } }, qw/logs list/)->{status}, 5,
+   'a probe without a response ends the command');
+like($cli->run({ env => { QUEUES_URL => $server->url . '/only' } }, qw/topics list/)->{err},
+     qr/key was not sent/, 'the check works without the Queues API');
 is($cli->run({ env => { QUEUES_URL => $server->url . '/guarded' } }, qw/logs list/)->{status}, 0,
    'a proxy may demand the key for all paths');
 

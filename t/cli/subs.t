@@ -117,7 +117,7 @@ is_deeply([map { [@{ $_->{message} }{qw/data attributes orderingKey/}] }
 sub waits {
     my $h = $c->start(qw/subs pull sub -v --raw --wait/, @_);
 
-    ok(wait_for(sub { $c->err($h) =~ /^queuectl: > POST/ }), 'it asks');
+    ok(wait_for(sub { $c->err($h) =~ /^queuectl: > POST/m }), 'it asks');
 
     return $h;
 }
@@ -129,8 +129,8 @@ is($c->end($h)->{out}, 'late', 'and waits for the first');
 
 $r = $c->ok({ seconds => 60 }, qw/subs pull sub --wait 1 -v/);
 like($r->{err}, qr/^queuectl: no messages\n\z/m, 'for a second');
-is_deeply([$r->{err} =~ /^queuectl: < (\d+)/mg], [0, 200],
-          'it abandons the long poll before the server responds, then pulls once more');
+is_deeply([$r->{err} =~ /^queuectl: < (\d+)/mg], [404, 0, 200],
+          'after its probe, it abandons the long poll before the server responds, then pulls once more');
 $p->publish('top', 'x');
 is(@{ $c->ok(qw/subs pull sub --wait 15 --json/)->{lines} }, 1,
    'who went away took nothing with him');
@@ -204,7 +204,7 @@ is($c->ok(qw/snapshots list -q/)->{out}, '', 'deleted');
 # servers that are none of ours
 
 my $e = NgxQueues::Endpoint->new(plain => 1);
-my %env = (QUEUES_URL => 'http://127.0.0.1:' . $e->port);
+my %env = (QUEUES_URL => 'http://127.0.0.1:' . $e->port, QUEUES_KEY => undef);
 
 sub answers {
     my ($name, $status, $error, $body, @words) = @_;

@@ -26,44 +26,54 @@ queuectl_identify_older_node(queuectl_answer_t *a)
 }
 
 
-/* Whether this module serves the path; the status is 0 without a response. */
+/* Whether this module serves the path.  The response's body is freed. */
 
 static int
-queuectl_identify_path(queuectl_t *q, const char *path, long *status)
+queuectl_identify_path(queuectl_t *q, const char *path, queuectl_answer_t *a)
 {
     int                  is_api;
-    queuectl_answer_t    a;
     struct curl_header  *header;
     queuectl_request_t   r = {
         .method = "GET", .path = path, .public = 1, .no_retry = 1
     };
 
-    (void) queuectl_http_send(q, &r, &a);
+    (void) queuectl_http_send(q, &r, a);
 
     is_api = curl_easy_header(q->curl, "Queues-Api", 0, CURLH_HEADER, -1,
                               &header)
              == CURLHE_OK
-             || queuectl_identify_older_node(&a);
+             || queuectl_identify_older_node(a);
 
-    *status = a.status;
-    queuectl_http_free(&a);
+    queuectl_http_free(a);
 
     return is_api;
 }
 
 
-/*
- * If the Queues API does not identify itself either, a proxy may reject all
- * requests without a key.  The endpoint is then trusted, as the user set it.
- */
-
 static queuectl_exit_e
 queuectl_identify_api(queuectl_t *q, const char *path, const char *directive)
 {
-    long  status, ignored;
+    queuectl_answer_t  a, other;
 
-    if (queuectl_identify_path(q, path, &status) || status == 0
-        || !queuectl_identify_path(q, "/v1/organizations/-/", &ignored))
+    /* the command decides whether to wait for a server that is down */
+
+    if (queuectl_identify_path(q, path, &a) || a.sent == 0) {
+        return QUEUECTL_OK;
+    }
+
+    if (a.code != CURLE_OK) {
+        a.sent = 0;     /* of the command's own request */
+        return queuectl_http_failed(q, &a);
+    }
+
+    /*
+     * If no API identifies itself, the endpoint is trusted as the user set it.
+     * It can be an emulator, or a proxy that rejects requests without a key.
+     */
+
+    if (!queuectl_identify_path(q, "/v1/organizations/-/", &other)
+        && !queuectl_identify_path(q, "/v1/projects/-/", &other)
+        && !queuectl_identify_path(q, "/api/v1/", &other))
     {
         return QUEUECTL_OK;
     }
@@ -71,9 +81,9 @@ queuectl_identify_api(queuectl_t *q, const char *path, const char *directive)
     queuectl_error("%s%s returned %ld, but not an API response, so the key "
                    "was not sent.\n"
                    "Check that nginx has a location with %s for this path.",
-                   q->endpoint, path, status, directive);
+                   q->endpoint, path, a.status, directive);
 
-    return queuectl_error_status(status);
+    return queuectl_error_status(a.status);
 }
 
 
