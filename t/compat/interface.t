@@ -275,7 +275,8 @@ my $volatile = qr/(?:^id|Ids?|_id|At|Time|andle|Secret|AgeSeconds|estMessage|Tim
 
 # The wording of a problem can change.
 
-delete $_->{message} for map { @{ $_->{problems} // [] } } @{ $expected->{'gates get app'} // [] };
+delete $_->{message} for map { @{ $_->{problems} // [] } }
+                         map { @{ $expected->{$_} } } grep { /^gates / } @script;
 
 for my $pairing ([$current, 'release'], [$current, 'current'], [$release, 'current']) {
     is_deeply([differences($expected, run_script(@$pairing), $volatile)], [],
