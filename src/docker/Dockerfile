@@ -60,6 +60,7 @@ RUN apt-get update \
 
 COPY --chown=33:33 docs /guides/docs
 COPY --chown=33:33 src/clients/python /guides/src/clients/python
+COPY --chown=33:33 src/tools/env.sh /guides/src/tools/env.sh
 
 USER 33:33
 WORKDIR /guides
@@ -69,7 +70,7 @@ STOPSIGNAL SIGHUP
 HEALTHCHECK NONE
 
 # run/ is a volume, so the image itself cannot have run/env.
-ENTRYPOINT ["sh", "-ec", "cp /guides/docs/examples/env.sh /guides/run/env; exec queues-entrypoint \"$@\"", "sh"]
+ENTRYPOINT ["sh", "-ec", "cp /guides/src/tools/env.sh /guides/run/env; exec queues-entrypoint \"$@\"", "sh"]
 CMD ["bash"]
 
 # The last stage is the default one.

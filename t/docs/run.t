@@ -32,6 +32,10 @@ symlink "$top/src", "$dir/src" or die "symlink: $!\n";
 
 like($start->{text}, qr/\Amake run\b/, 'the README starts with make run');
 
+# The first run is from a tree without docs/.
+
+system("mkdir -p $dir/tree/src && cp -r $top/src/tools $dir/tree/src") == 0 or die "cp: $?";
+
 my ($sanitizer, $prefix) = sanitizer_env();
 my %env = (
     %$sanitizer, PORT => $port{8080}, RUN_DIR => "$dir/run",
@@ -40,7 +44,7 @@ my %env = (
     MODULE => $ENV{NGX_QUEUES_MODULE} // '',
 );
 my $run = spawn({ out => "$dir/out", death => 'TERM', env => \%env },
-                "$top/src/tools/run");
+                "$dir/tree/src/tools/run");
 
 ok(wait_for(sub { slurp("$dir/out") =~ /API key/ || gone($run) }, 20), 'it runs')
     or diag(slurp("$dir/out"));

@@ -50,7 +50,7 @@ sub rules { return { elsewhere => \@elsewhere, before => \%before, server => \%s
 
 # Returns the text of run/env, which defines $P, $R, api and take.
 
-sub shell_setup { return slurp("$top/docs/examples/env.sh") }
+sub shell_setup { return slurp("$top/src/tools/env.sh") }
 
 sub inbox_conf { return slurp("$top/docs/examples/inbox.conf") }
 
