@@ -99,6 +99,19 @@ subtest 'size and expiry' => sub {
     }
 };
 
+subtest 'a result expires with its record' => sub {
+    my $queue = fresh_queue();
+
+    for my $result (qw/older newer/) {
+        reply_to($queue, $result, start_jobs($queue, 1));
+        advance(2000);
+    }
+
+    tend();
+    is(join(' ', map { /(older|newer)/ } @{ $r->call('HVALS', key('fh', $queue, 1)) }), 'newer',
+       'while another record stays');
+};
+
 subtest 'one cap for the project' => sub {
     local $NgxQueues::Functions::limit = $LIMIT;
 

@@ -276,6 +276,15 @@ scenario 'limits and a pause' => sub {
     is(codes(), 'full', 'the wait was 30 seconds ago');
 };
 
+scenario 'delayed jobs count toward maxBacklog' => sub {
+    update(mx => 2, delay => 600);
+    add(1);
+    is(codes(), '', 'below it');
+    add(1);
+    is(count_of($queue)->{delayed}, 2, 'both are delayed');
+    is(codes(), 'full', 'at it');
+};
+
 scenario 'the in-flight limit' => sub {
     my $limit = $is_fifo ? 20_000 : 120_000;
 

@@ -39,7 +39,7 @@ our $PYTHON = $ENV{PACKAGE_PYTHON} // '/usr/bin/python3';
 our %PYTHON_ENV = (PYTHONPATH => "$top/src/clients/python", PYTHONDONTWRITEBYTECODE => '',
                    PYTHONPYCACHEPREFIX => "$top/build/pycache");
 
-our @SCENARIO_FILES = map { "t/packages/$_.t" } qw/queue outcomes slots/;
+our @SCENARIO_FILES = map { "t/packages/$_.t" } qw/queue outcomes slots heartbeats reports/;
 
 # t/compat points these to a release: the tree with the packages and their
 # drivers, and the folder with their pages.

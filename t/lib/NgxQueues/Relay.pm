@@ -6,7 +6,8 @@ package NgxQueues::Relay;
 #     my $relay = NgxQueues::Relay->new($server);     clients use $relay->url
 #     my $request = $relay->take;       { path, headers, body, json }
 #     $relay->pass($request);           forwards it and returns the response
-#     $relay->reject($request, 429);    responds without forwarding it
+#     $relay->reject($request, 429);    responds without forwarding it; header
+#                                       lines are an optional third argument
 #     $relay->lose($request, $how);     forwards it and loses the response:
 #                                       'closed', 'truncated' or a status
 
@@ -60,9 +61,9 @@ sub pass {
 }
 
 sub reject {
-    my ($self, $request, $status) = @_;
+    my ($self, $request, $status, $headers) = @_;
 
-    return respond($request, $status, 'rejected by the relay');
+    return respond($request, $status, 'rejected by the relay', undef, $headers);
 }
 
 sub lose {
@@ -86,11 +87,11 @@ sub forward {
 }
 
 sub respond {
-    my ($request, $status, $body, $bytes) = @_;
+    my ($request, $status, $body, $bytes, $headers) = @_;
 
     local $SIG{PIPE} = 'IGNORE';
 
-    print { $request->{socket} } "HTTP/1.1 $status Relayed\r\n"
+    print { $request->{socket} } "HTTP/1.1 $status Relayed\r\n" . ($headers // '')
         . "Connection: close\r\nContent-Length: " . length($body) . "\r\n\r\n"
         . substr $body, 0, $bytes // length $body;
 
