@@ -51,8 +51,14 @@ sub reload {
 sub receive_at {
     my ($node) = @_;
 
-    return $queue->post('/messages/receive', { maxMessages => 10 },
-                        at => $node->client)->{status};
+    my $status = $queue->post('/messages/receive', { maxMessages => 10 },
+                              at => $node->client)->{status};
+
+    # nginx responds without waiting for Redis to undo the receive.
+
+    wait_for { $queue->counts =~ /^\d+ 0 / } if $status == 503;
+
+    return $status;
 }
 
 sub reports {

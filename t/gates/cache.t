@@ -252,7 +252,7 @@ subtest 'with proxy_ignore_client_abort, an update outlasts its client' => sub {
 
     is(length response($reader)->{body}, 10_000_000, 'the stale page does not wait for the update');
     $app->respond($update, %page);
-    like($site->logged("$uri?stays"), qr/^200 passed /, 'the request ends with the update');
+    $site->passed_ok("$uri?stays", qr/^200 /, 'the request ends with the update');
 
     $reader = $site->start("$uri?late");
     $app->serve(%page);
@@ -269,7 +269,7 @@ subtest 'with proxy_ignore_client_abort, an update outlasts its client' => sub {
     $app->respond($update, body => 'new');
     $app->serve;
     response($next);
-    like($site->logged("$uri?leaves"), qr/^200 passed /, 'then the request ends');
+    $site->passed_ok("$uri?leaves", qr/^200 /, 'then the request ends');
     is(response($site->start($uri))->{headers}{'x-cache'}, 'HIT', 'and the page is updated');
 };
 

@@ -29,17 +29,33 @@ sub line_up {
     return @pending;
 }
 
+# If Redis stalls for a second, each node admits requests alone, unless the gate is
+# paused. So long preparations run in a pause.
+
+sub while_paused {
+    my ($code) = @_;
+
+    $site->api(POST => '/pause', {});
+    $site->await_settings;
+    $code->();
+    $site->await_open;
+
+    return $site->api(POST => '/resume', {});
+}
+
 subtest 'one limit for all nodes, and the oldest first' => sub {
     my @pending = line_up(map { "/$_" } 1 .. 3);
 
     # A worker takes arrival times from its last reply from Redis, so they can lag by that
     # reply's delay. After a newer reply, they are later than those of the earlier requests.
 
-    for my $number (4 .. 8) {
-        $site->await_settings;
-        push @pending, $site->start("/$number", node => @pending % 2);
-        wait_for { $site->counts eq '2 ' . ($number - 2) };
-    }
+    while_paused(sub {
+        for my $number (4 .. 8) {
+            $site->await_settings;
+            push @pending, $site->start("/$number", node => @pending % 2);
+            wait_for { $site->counts eq '2 ' . ($number - 2) };
+        }
+    });
 
     my @running = map { $app->take } 1, 2;
 
@@ -66,11 +82,14 @@ subtest 'one limit for all nodes, and the oldest first' => sub {
 subtest 'a tenant with 500 queued requests' => sub {
     $site->api(PATCH => '', { maxConcurrency => 1 });
 
-    my @pending = map { $site->start("/$_?group=big-secret", node => $_ % 2) } 0 .. 500;
+    my @pending = $site->start('/0?group=big-secret');
     my $running = $app->take;
 
-    $site->await_counts(1, 500);
-    push @pending, $site->start('/other?group=small');
+    while_paused(sub {
+        push @pending, map { $site->start("/$_?group=big-secret", node => $_ % 2) } 1 .. 500;
+        $site->await_counts(1, 500);
+        push @pending, $site->start('/other?group=small');
+    });
     $site->await_counts(1, 501);
 
     my $redis = $site->redis->client;
@@ -84,6 +103,7 @@ subtest 'a tenant with 500 queued requests' => sub {
          'another tenant gets one of the next two slots');
     $app->serve for 1 .. 499;
     is(statuses(@pending), join(' ', (200) x 502), 'all are served');
+    $site->await_open;
     $site->await_counts(0, 0);
 };
 

@@ -88,7 +88,7 @@ subtest 'the slot holder reconnects, and the others wait' => sub {
     is("$response->{status} $response->{body}", '201 /first', 'the response');
     is_deeply([ sort keys %{ $response->{headers} } ], [ sort keys %{ $plain->{headers} } ],
               'nothing of the swallowed errors remains');
-    like($site->logged('/first'), qr/^201 passed \S+ \S+ 201\z/, 'nor in $upstream_status');
+    $site->passed_ok('/first', qr/^201 \S+ \S+ \S+ 201\z/, 'nor in $upstream_status');
 };
 
 for my $case ([ HEAD => '/head', $app ], [ GET => '/unix', $unix ], [ GET => '/cached', $app ],
@@ -189,7 +189,7 @@ subtest 'a GET on a stale keep-alive connection' => sub {
     reset_connection($kept);
     await_tries('/kept2', 3);
     is($app->up->serve->{uri}, '/kept2', 'reconnects');
-    like($site->logged('/kept2'), qr/^200 passed /, 'and succeeds');
+    $site->passed_ok('/kept2', qr/^200 /, 'and succeeds');
 };
 
 subtest 'a pause drains the gate' => sub {

@@ -63,12 +63,13 @@ spurt("$dir/static/file", 'file');
 
 sub summary { my ($pending) = @_; return join ' ', @{ response($pending) }{qw/status body/} }
 
-# Runs the code while a request of the other node has the only slot.
+# Runs the code while another request has the only slot. It is on the same node, so
+# the limit also holds if Redis stalls.
 
 sub while_taken {
     my ($code) = @_;
 
-    my $pending = $site->start('/holder', node => 1);
+    my $pending = $site->start('/holder');
     my $request = $app->take;
 
     $code->();
@@ -255,7 +256,7 @@ subtest 'the end of a slot' => sub {
         $pending->close;
         $site->await_counts($running, 0, "$uri holds $running after its client has left");
         $app->respond($request);
-        like($site->logged($uri), qr/^\d+ passed /, 'it has passed');
+        $site->passed_ok($uri, qr/^\d+/, 'it has passed');
     }
 };
 

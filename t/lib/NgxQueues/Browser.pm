@@ -21,7 +21,7 @@ sub chromium {
         -x and return $_ for map { "$dir/$_" } qw/chromium chromium-browser google-chrome/;
     }
 
-    die "Chromium is not installed: run src/tools/install tools\n";
+    die "Chromium is not installed: run src/tools/install ci\n";
 }
 
 sub stories_ok {

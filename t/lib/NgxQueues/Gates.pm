@@ -229,6 +229,21 @@ sub logged {
     };
 }
 
+# One test: that line matches, and the gate status is "passed". Only after a node has
+# logged that Redis stalled is "local" correct too.
+
+sub passed_ok {
+    my ($self, $uri, $pattern, $name) = @_;
+
+    my $line = $self->logged($uri);
+    my $has_stalled = grep { $_->error_log =~ /cannot use Redis: no response/ } @{ $self->{nodes} };
+    my $status = $has_stalled ? qr/passed|local/ : qr/passed/;
+
+    local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+    return Test::More::like($line, qr/^(?=\d+ $status )$pattern/, $name);
+}
+
 sub finish {
     my ($self, %options) = @_;
 

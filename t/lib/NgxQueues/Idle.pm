@@ -44,7 +44,7 @@ my $HANG_GUARD = 15;
 sub asleep {
     my (@pids) = @_;
 
-    return all { slurp("/proc/$_/stat") !~ /\) [RD] / } @pids;
+    return all { slurp("/proc/$_/stat") !~ /\) [RD] |\(stalling\)/ } @pids;
 }
 
 sub descendants {

@@ -38,6 +38,7 @@ use warnings;
 
 use NgxQueues::Clock;
 use NgxQueues::Process qw/spawn gone free_port temp_dir slurp spurt/;
+use NgxQueues::Stalls ();
 use NgxQueues::Wait;
 
 my $owner = $$;
@@ -162,6 +163,9 @@ sub start {
     if (!$up || gone($self->{pid})) {
         die "Redis does not start:\n", slurp("$dir/redis.out"), $self->log;
     }
+
+    unlink "$dir/stopped";
+    NgxQueues::Stalls::start($self->{pid}, "$dir/stopped") if $ENV{REDIS_STALLS};
 }
 
 sub where {
@@ -294,6 +298,7 @@ sub stop {
     my ($self) = @_;
 
     $self->{stopped} = 1;
+    spurt("$self->{dir}/stopped", '');
     $self->signal('STOP');
 
     wait_for {
@@ -303,7 +308,14 @@ sub stop {
     return;
 }
 
-sub cont { $_[0]{stopped} = 0; $_[0]->signal('CONT') }
+sub cont {
+    my ($self) = @_;
+
+    $self->{stopped} = 0;
+    unlink "$self->{dir}/stopped";
+
+    return $self->signal('CONT');
+}
 
 sub written {
     my ($self) = @_;
