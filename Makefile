@@ -46,9 +46,10 @@ LD_OPT := -Wl,-z,relro -Wl,-z,now
 SANITIZE := $(BUILD)/sanitize
 REPORT   := $(SANITIZE)/report
 
-# -g1 is enough for stack traces, and a quarter less to compile
+# -O0 halves the time to compile, and slows the tests by 5%. -g1 is enough for
+# stack traces.
 
-SANITIZE_CC_OPT := -O1 -g1 -fno-omit-frame-pointer \
+SANITIZE_CC_OPT := -O0 -g1 -fno-omit-frame-pointer \
                    -fsanitize=address,undefined \
                    -fno-sanitize=nonnull-attribute -DNGX_DEBUG_PALLOC=1
 
@@ -77,12 +78,8 @@ nginx_make = $(MAKE) -q $(nginx_args) \
 REDIS_SERVER ?= redis-server
 export REDIS_SERVER
 
-# Test files in parallel. They mostly wait, so this exceeds the core count.
-
-JOBS  := 8
-
 # The real Test::Nginx replaces the reader in t/lib: the checkout TEST_NGINX, or
-# else an installed one. Only the real one has Util.pm. The last -I wins.
+# else an installed one. Only the real one has Util.pm.
 
 INSTALLED_TEST_NGINX = $(shell perl -e \
     'print((grep { -f "$$_/Test/Nginx/Util.pm" } @INC)[0])')
@@ -92,15 +89,14 @@ REAL_TEST_NGINX = $(or $(TEST_NGINX:%=%/lib),$(INSTALLED_TEST_NGINX))
 $(if $(TEST_NGINX),$(if $(wildcard $(TEST_NGINX)/lib/Test/Nginx/Util.pm),, \
     $(error TEST_NGINX "$(TEST_NGINX)" is not a checkout of Test::Nginx)))
 
-TEST_LIBS = $(addprefix -I,$(abspath t/lib $(REAL_TEST_NGINX)))
-PROVE     = PERL5OPT='$(TEST_LIBS) -MNgxQueues::Warnings' \
-            prove -r --timer -j$(JOBS)
+PROVE = TEST_NGINX_LIB='$(abspath $(REAL_TEST_NGINX))' t/tools/prove
 
 .PHONY: all help queuectl run test valkey sanitize fuzz soak bench install clean
 .PHONY: deb deb-ready deb-test distro-test release-build upgrade-test install-deb
 .PHONY: cluster-test install-build install-cli install-run install-test install-fuzz
 .PHONY: portability-test image-ready image-test release-test sanitize-build
-.PHONY: clients kubernetes-test install-harness install-root
+.PHONY: clients kubernetes-test install-harness install-root install-ci
+.PHONY: linters list-tests
 .PHONY: test-all lint compile-commands install-tools install-queuectl FORCE
 
 # the command line is built with the module where its libraries are there
@@ -124,7 +120,8 @@ help:
 	@echo ''
 	@echo 'make test              Run the quick suite (TESTS=t/push, JOBS, REDIS, REDIS_SERVER)'
 	@echo 'make test-all          Run every test, including browser, client, model and soak tests'
-	@echo 'make release-test      Run the checks that CI leaves out, before a release'
+	@echo 'make release-test      Run the checks that CI leaves out (STEPS="upgrades manual")'
+	@echo 'make list-tests        List the test files of CI and of the release test'
 	@echo 'make lint              Run the linters and type checkers'
 	@echo 'make sanitize          Run the tests under ASan and UBSan (TESTS)'
 	@echo 'make valkey            Run the Redis tests on Valkey'
@@ -146,7 +143,7 @@ help:
 
 # The module. build/inputs changes when the set of files, config or nginx
 # does, and only then is configure run again; nginx's own makefile knows what
-# to compile. CI runs several makes at a time, hence the temporary name.
+# to compile. Several makes may run at a time, hence the temporary name.
 
 install-build:
 	@$(MISSING) build
@@ -218,10 +215,12 @@ $(QUEUECTL): $(CLI_FOLDERS:src/%/=$(BUILD)/cli/%.o)
 	@echo 'Linking queuectl'
 	$(CC) $(LD_OPT) $^ $(CLI_LIBS) -o $@.new && mv $@.new $@
 
+compile_cli = mkdir -p $(@D) \
+    && printf '\043include "%s"\n' $(sort $(filter src/$*/%,$(CLI_SOURCES))) \
+    | $(CC) $(1) $(CLI_CC_OPT) -c -x c - -o $@
+
 $(BUILD)/cli/%.o: $(CLI_SOURCES) $(CLI_HEADERS) | install-cli
-	@mkdir -p $(@D)
-	printf '#include "%s"\n' $(sort $(filter src/$*/%,$(CLI_SOURCES))) \
-	    | $(CC) $(CC_OPT) $(CLI_CC_OPT) -c -x c - -o $@
+	$(call compile_cli,$(CC_OPT))
 
 
 clients:
@@ -254,6 +253,9 @@ install-test:
 install-harness:
 	@$(MISSING) test
 
+install-ci:
+	@$(MISSING) ci
+
 install-tools:
 	@$(MISSING) tools
 
@@ -263,7 +265,8 @@ install-tools:
 releases = $(foreach folder,$(sort $(dir $(filter t/compat/%,$(1)))), \
     $(BUILD)/release$(addprefix -,$(word 3,$(subst /, ,$(folder))))/built)
 
-needs = install-test $(if $(filter $(TOOL_TESTS),$(1)),install-tools) \
+tools = $(if $(filter $(LONG_TESTS),$(1)),install-tools,$(if $(1),install-ci))
+needs = install-test $(call tools,$(filter $(TOOL_TESTS),$(1))) \
         $(call releases,$(1))
 
 test:     SUITE = $(QUICK_TESTS)
@@ -272,10 +275,6 @@ test-all: SUITE = $(ALL_TESTS)
 test:     $(call needs,$(call selected,$(QUICK_TESTS)))
 test-all: $(call needs,$(ALL_TESTS))
 
-# Each soak loads every core, so several at once would time out without a fault.
-
-test-all: PROVE += --rules='seq=t/soak/*' --rules='par=**'
-
 READER_NOTE := the small reader in t/lib. For the real one, install it or set TEST_NGINX.
 
 test test-all: $(MODULE) queuectl
@@ -283,9 +282,16 @@ test test-all: $(MODULE) queuectl
 	@TEST_NGINX_BINARY='$(NGINX_BINARY)' NGX_QUEUES_MODULE='$(MODULE)' \
 	    $(PROVE) $(call selected,$(SUITE))
 
-lint: $(BUILD)/objs/Makefile install-cli
+list-tests:
+	@$(foreach run,$(RUNS),printf '$(subst ., ,$(run)) %s\n' $(sort $($(run)));)
+
+ANALYZE_SINCE ?= $(COMMIT.release-$(LAST_RELEASE))
+
+linters: $(BUILD)/objs/Makefile install-cli
 	@$(MISSING) lint
-	t/tools/lint
+	ANALYZE_SINCE='$(ANALYZE_SINCE)' t/tools/lint
+
+lint: linters
 	t/tools/compile_alone
 
 portability-test: install-cli
@@ -299,20 +305,18 @@ compile-commands: $(BUILD)/objs/Makefile
 
 # The upgrade test: the current build against each released commit.
 
-RELEASES := $(BUILD)/release/built $(BUILD)/release-0.2.0/built \
-            $(BUILD)/release-0.3.0/built $(BUILD)/release-0.4.0/built \
-            $(BUILD)/release-0.5.0/built $(BUILD)/release-0.6.0/built
+COMMIT.release       := 3a8849c
+COMMIT.release-0.2.0 := 74255eb
+COMMIT.release-0.3.0 := d4e971f0
+COMMIT.release-0.4.0 := 48a05c4a
+COMMIT.release-0.5.0 := 5f9a5fd3
+COMMIT.release-0.6.0 := 8067848d
 
-$(BUILD)/release/built:       COMMIT = 3a8849c
-$(BUILD)/release-0.2.0/built: COMMIT = 74255eb
-$(BUILD)/release-0.3.0/built: COMMIT = d4e971f0
-$(BUILD)/release-0.4.0/built: COMMIT = 48a05c4a
-$(BUILD)/release-0.5.0/built: COMMIT = 5f9a5fd3
-$(BUILD)/release-0.6.0/built: COMMIT = 8067848d
+RELEASES := $(patsubst COMMIT.%,$(BUILD)/%/built,$(filter COMMIT.%,$(.VARIABLES)))
 
-$(RELEASES): t/tools/release | install-build install-cli
-	@echo 'Building the released commit $(COMMIT)'
-	@t/tools/release '$(@D)' $(COMMIT)
+$(RELEASES): $(BUILD)/%/built: t/tools/release | install-build install-cli
+	@echo 'Building the released commit $(COMMIT.$*)'
+	@t/tools/release '$(@D)' $(COMMIT.$*)
 	@touch $@
 
 release-build: $(call releases,$(call selected,$(ALL_TESTS)))
@@ -320,38 +324,17 @@ release-build: $(call releases,$(call selected,$(ALL_TESTS)))
 upgrade-test:
 	@$(MAKE) --no-print-directory test TESTS=t/compat
 
-# What CI leaves out. Every check runs, also after one has failed.
-
 release-test:
-	@failed=; \
-	check() { \
-	    echo "== make $$*"; \
-	    $(MAKE) --no-print-directory "$$@" || failed+=" $$1"; \
-	}; \
-	check test TESTS='$(OLD_UPGRADE_TESTS) $(MODEL_TESTS) $(SENDER_TESTS)'; \
-	check sanitize TESTS='$(HEAVY_TESTS)'; \
-	check sanitize TESTS='$(TOPOLOGY_SOAKS)'; \
-	check sanitize TESTS='$(BACKLOG_SOAK)'; \
-	check sanitize TESTS='$(MOUNTS_SOAK)'; \
-	check sanitize TESTS='$(REPLIES_SOAK)'; \
-	check test TESTS='$(PACKAGES_SOAK)'; \
-	check lint; \
-	check valkey VALKEY_TESTS='$(VALKEY_SAMPLE)'; \
-	check cluster-test; \
-	check distro-test; \
-	check image-test; \
-	check portability-test; \
-	check fuzz FUZZ_TIME=10; \
-	[ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
+	@t/tools/release_test $(STEPS)
 
 # ONLY selects the dashboard's main story.
 
 cluster-test: export ONLY = story
 cluster-test:
-	@$(MAKE) --no-print-directory test REDIS=cluster TESTS='$(CLUSTER_TESTS)'
+	@$(MAKE) --no-print-directory test REDIS=cluster TESTS='$(release.cluster)'
 	@server=$$(t/tools/newer_redis '$(BUILD)') && $$server --version \
 	    && $(MAKE) --no-print-directory test REDIS=cluster \
-	       REDIS_SERVER=$$server TESTS='$(CLUSTER_TESTS) $(TOPOLOGY_TESTS)'
+	       REDIS_SERVER=$$server TESTS='$(release.newer-redis)'
 
 # The model tests look for faults in the functions, not in the server, so they
 # run fewer histories here.
@@ -390,10 +373,11 @@ sanitize: $(call needs,$(SANITIZED)) sanitize-build
 	    echo 'Sanitizer reports:'; cat $(REPORT).*; result=1; \
 	fi; exit $$result
 
-$(SANITIZE)/queuectl: $(CLI_SOURCES) $(CLI_HEADERS) | install-cli
-	@mkdir -p $(SANITIZE)
-	$(CC) $(filter-out -DNGX_%,$(SANITIZE_CC_OPT)) $(CLI_CC_OPT) \
-	    $(SANITIZE_LD_OPT) $(CLI_SOURCES) $(CLI_LIBS) -o $@.new && mv $@.new $@
+$(SANITIZE)/queuectl: $(CLI_FOLDERS:src/%/=$(SANITIZE)/cli/%.o)
+	$(CC) $(SANITIZE_LD_OPT) $^ $(CLI_LIBS) -o $@.new && mv $@.new $@
+
+$(SANITIZE)/cli/%.o: $(CLI_SOURCES) $(CLI_HEADERS) | install-cli
+	$(call compile_cli,$(filter-out -DNGX_%,$(SANITIZE_CC_OPT)))
 
 $(SANITIZE)/nginx: $(SANITIZE)/src/objs/Makefile FORCE
 	+@$(call nginx_make,$(SANITIZE)/src,objs,binary,nginx with sanitizers)
@@ -523,7 +507,7 @@ deb-ready: install-deb install-root
 	@$(MAKE) --no-print-directory -j2 deb $(DEB)/root.tar
 
 deb-test: deb-ready
-	@$(PROVE) t/deb/deploy.t t/deb/packages.t
+	@$(PROVE) $(release.deb)
 
 
 # "make run" and one message in a minimal Debian;
@@ -535,16 +519,12 @@ $(DEB)/$(DEBIAN).tar: t/tools/deb_root | install-root
 	@t/tools/deb_root '$@' apt '$(DEBIAN)'
 
 distro-test: $(DEB)/$(DEBIAN).tar install-harness
-	@DISTRO_ROOT='$<' $(PROVE) t/deb/source.t
+	@DISTRO_ROOT='$<' $(PROVE) $(release.distro)
 
 
 # The container image, built on the same minimal Debian.
 
 IMAGE := $(BUILD)/image-$(DEBIAN).tar
-
-# They use the same ports, so they run one at a time.
-
-IMAGE_TESTS := t/deb/image.t t/deb/image_compose.t t/deb/image_pod.t
 
 $(IMAGE): $(DEB)/$(DEBIAN).tar $(DEB_SOURCES) t/tools/image
 	@$(MISSING) image
@@ -553,9 +533,11 @@ $(IMAGE): $(DEB)/$(DEBIAN).tar $(DEB_SOURCES) t/tools/image
 
 image-ready: $(IMAGE)
 
+# The files use the same ports, so they run one at a time.
+
 image-test: $(IMAGE) install-harness
 	@$(MISSING) image
-	@t/tools/image test '$<' $(PROVE) -j1 $(IMAGE_TESTS)
+	@t/tools/image test '$<' JOBS=1 $(PROVE) $(release.image)
 
 # The example manifest on an API server: see the test's header.
 

@@ -1,42 +1,12 @@
-# Which make target runs which test files. A new file joins "make test-all",
-# "make sanitize" and CI without being listed here.
+# Which test files run where. A new file joins CI without being listed here.
 
 tests = $(wildcard $(patsubst %,t/%.t,$(1)))
 
-# t/deb needs root: see "make deb-test", "make distro-test" and "make image-test".
-# "make kubernetes-test" runs t/deb/kubernetes.t.
+LAST_RELEASE := 0.6.0
+
+# The files of t/deb need root, and have their own targets.
 
 ALL_TESTS := $(filter-out t/deb/%,$(call tests,*/* */*/*))
-
-# These need Node.js, Python, Go, PHP, Chromium, Prometheus, systemd or
-# third-party nginx modules.
-
-TOOL_TESTS := $(call tests,dashboard/dashboard dashboard/site docs/readme compat/*/*package* \
-    docs/guides_* docs/docs \
-    docs/cli_docs docs/shapes docs/run docs/examples docs/backup* docs/harness \
-    docs/node docs/python packages/* docs/openapi pubsub/grpc_* compat/grpc \
-    admin/prometheus admin/agreement pubsub/*client pubsub/push_oidc push/clients \
-    push/location_modules \
-    push/location_php push/*client queen/client sqs/*client queues/consumer_loop \
-    enqueue/*client replies/*client gates/apps*)
-
-# These take long: soaks, model runs, C programs to compile, exhaustive fault
-# injection, large backlogs, and waits for leases and backoffs to expire.
-
-SLOW_TESTS := $(call tests,soak/* packages/* redis/registry queues/maintenance \
-    push/lost pubsub/push_switch queen/histories queues/history fuzz/fuzz \
-    engine/*/model engine/*/history engine/log/moves engine/log/runs \
-    engine/*/planted* engine/queue/wrong_types compat/* compat/*/* unit/* \
-    engine/queue/bounded* engine/queue/fifo engine/queue/redrive \
-    engine/queue/maintain engine/queue/waiting_retries \
-    engine/push/push engine/push/delivery \
-    engine/log/pop engine/log/list engine/pubsub/seek pubsub/memory \
-    enqueue/outage docs/run_topologies redis/slow_link push/unserved \
-    redis/fencing* redis/cluster_fencing redis/replicas_all \
-    cli/triage cli/doctor_nodes cli/retries gates/failover gates/nodes gates/redis gates/idle \
-    pubsub/push_rejected push/breaker enqueue/declared_failures \
-    redis/loss_history redis/background_errors config/slow_reload \
-    redis/wrong_server push/distant_messages)
 
 # "make test": the main path of every feature, and the files that check more
 # without sanitizers (secret_memory, body_limits and queen/metrics).
@@ -52,7 +22,7 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     engine/queue/delivery engine/queue/functions \
     enqueue/copy enqueue/enqueue enqueue/fallback \
     enqueue/groups enqueue/mirror enqueue/request enqueue/unwrap enqueue/verify \
-    gates/gate_routes gates/limits gates/reconnect \
+    gates/gate_routes gates/limits gates/same_request \
     http/body_limits http/cors \
     pubsub/ack pubsub/dead_letter pubsub/filter pubsub/ordering pubsub/publish \
     pubsub/push pubsub/snapshots \
@@ -72,22 +42,120 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     source/build source/format source/*_blocks \
     sqs/interfaces sqs/queues sqs/receipts sqs/signature)
 
-# With REDIS=cluster or REDIS=sentinel, "make test" runs the API tests, except
-# those that need a single server's transactions, files or statistics.
+# What CI leaves to the release test. First, the files that cost over twice the
+# median CPU time, or wait for over a minute. t/README.md has the exceptions.
 
-ifneq ($(filter cluster sentinel,$(REDIS)),)
-QUICK_TESTS := $(filter-out $(call tests,pubsub/damage queen/damage \
-    queen/faults queen/limits push/headers push/subscription_secrets) \
-    $(TOOL_TESTS) $(SLOW_TESTS), \
-    $(filter $(patsubst %,t/%/%,admin queues queen pubsub push sqs) \
-             t/replies/nodes.t t/gates/limits.t t/gates/nodes.t \
-             t/gates/gate_routes.t,$(ALL_TESTS)))
-endif
+LONG_TESTS := $(call tests, \
+    admin/memory \
+    auth/jwt_reload auth/jwt_secret auth/secret_file auth/secret_reload \
+    backlog/check backlog/files backlog/nodes backlog/removal \
+    cli/doctor_nodes cli/errors cli/help cli/logs cli/logs_ack cli/messages \
+    cli/retries cli/triage \
+    config/rate_limit \
+    dashboard/dashboard \
+    docs/node docs/run_topologies \
+    engine/lib/memory_shares engine/log/list engine/log/moves engine/log/planted \
+    engine/log/pop engine/pubsub/history engine/pubsub/planted \
+    engine/pubsub/seek engine/push/delivery engine/push/history engine/push/push \
+    engine/queue/batches engine/queue/bounded_calls engine/queue/damage \
+    engine/queue/dead engine/queue/expiry engine/queue/fifo engine/queue/folders \
+    engine/queue/growth engine/queue/history engine/queue/maintain \
+    engine/queue/planted_functions engine/queue/quota engine/queue/redrive \
+    engine/queue/sampling engine/queue/usage engine/queue/waiting_retries \
+    engine/queue/wrong_types \
+    enqueue/config enqueue/outage enqueue/resign enqueue/set_header \
+    enqueue/verify_secrets \
+    fuzz/fuzz \
+    gates/failover gates/redis \
+    http/request_encoding \
+    packages/faults \
+    pubsub/damage pubsub/errors pubsub/mask_subfields pubsub/memory \
+    pubsub/oidc_config pubsub/php_requests pubsub/pull pubsub/push_oidc \
+    pubsub/push_switch pubsub/subscriptions \
+    push/answers push/attribute_headers push/breaker push/connections \
+    push/distant_messages push/dns push/fair push/hanging push/keepalive \
+    push/lost push/raw_streams push/slow push/tls push/workers \
+    queen/cases queen/damage queen/faults queen/groups queen/order \
+    queues/consumer_loop queues/count_calls queues/maintenance \
+    queues/project_limit queues/search_cost queues/single_messages queues/sizes \
+    queues/wake_ups \
+    redis/cache redis/cluster_failover redis/cluster_fencing redis/dns \
+    redis/fencing* redis/files redis/findings_topologies redis/host_names \
+    redis/libraries redis/loss redis/loss_failover redis/loss_history \
+    redis/permanent_errors redis/planted redis/project_flood redis/readonly \
+    redis/registry redis/rejected_writes redis/replicas redis/replicas_all \
+    redis/slow_link redis/url redis/wrong_server \
+    replies/reload replies/wait \
+    soak/* \
+    unit/*)
 
-# "make cluster-test" runs this sample on a cluster. On the newer server it adds
-# the tests that start their own topology.
+# Those that need programs which CI does not install
 
-CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
+LONG_TESTS += $(call tests, \
+    admin/prometheus admin/agreement admin/metrics_pages backlog/mount \
+    docs/adoption docs/backup* docs/docs docs/examples docs/guides_* \
+    docs/openapi enqueue/*client gates/apps* pubsub/*client pubsub/grpc_* \
+    push/*client push/clients push/location_modules push/location_php \
+    queen/client replies/*client sqs/*client)
+
+# Those whose subject is real time, which a stalled Redis disturbs
+
+LONG_TESTS += $(call tests,gates/nodes gates/reconnect)
+
+# All upgrade tests but three
+
+LONG_TESTS += $(filter-out \
+    $(patsubst %,t/compat/$(LAST_RELEASE)/%.t,data interface rolling), \
+    $(call tests,compat/* compat/*/*))
+
+# Before these, make installs other programs, such as Node.js and Python.
+
+TOOL_TESTS := $(call tests,admin/prometheus admin/agreement backlog/mount \
+    compat/grpc compat/*/*package* dashboard/dashboard dashboard/site \
+    docs/adoption docs/backup* docs/cli_docs docs/docs docs/examples docs/guides_* \
+    docs/harness docs/node docs/openapi docs/python docs/readme docs/run docs/shapes \
+    enqueue/*client gates/apps* packages/* \
+    pubsub/*client pubsub/grpc_* pubsub/push_oidc \
+    push/*client push/clients push/location_modules push/location_php \
+    queen/client queues/consumer_loop replies/*client sqs/*client)
+
+# These gain nothing from an nginx with sanitizers: they run no nginx, have
+# sanitizers of their own, test other programs, or need dynamic modules.
+
+UNSANITIZED_TESTS := $(call tests,engine/*/* source/* docs/* packages/* \
+    compat/* compat/*/* unit/* fuzz/fuzz cli/help dashboard/dashboard \
+    dashboard/site push/clients push/location_modules */*client)
+
+VALKEY_TESTS ?= $(call tests,redis/* engine/*/* queues/history)
+
+
+# The runs of both tiers. Each variable's name is TIER.MODE.
+
+RUNS = $(sort $(filter ci.% release.%,$(.VARIABLES)))
+
+ci.browser := $(call tests,dashboard/dashboard dashboard/site)
+
+# Sanitizers would slow the files that start nginx or queuectl very often.
+
+ci.plain := $(filter-out $(LONG_TESTS) $(ci.browser),$(sort $(QUICK_TESTS) \
+    $(UNSANITIZED_TESTS) $(call tests,cli/* config/* */*config)))
+
+ci.sanitize := $(filter-out $(LONG_TESTS) $(ci.browser) $(ci.plain),$(ALL_TESTS))
+
+ci.cluster := $(call tests,admin/totals backlog/same_results gates/gate_routes \
+    pubsub/snapshots push/reports_nodes queen/tx queues/fifo queues/waiters \
+    replies/pull sqs/interfaces)
+
+# The models run again, with all their histories, and gates/api with promtool.
+
+release.plain := $(sort $(filter $(UNSANITIZED_TESTS),$(LONG_TESTS)) \
+    $(call tests,engine/gates/model engine/queue/model engine/queue/groups_model \
+                 engine/queue/order_model queen/histories))
+
+release.sanitize := $(filter-out $(UNSANITIZED_TESTS),$(sort $(LONG_TESTS) \
+    $(ci.plain) $(call tests,queen/histories sqs/model gates/api)))
+
+release.cluster := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/receipts queues/waiters queues/wake_ups queues/failed_node \
     queues/mixed_jobs queues/finished queues/redrive queen/tx queen/walkthrough \
     pubsub/snapshots pubsub/grpc_calls push/location push/reports_nodes sqs/interfaces \
@@ -95,72 +163,38 @@ CLUSTER_TESTS := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/job_keys queues/groups replies/nodes replies/pull backlog/same_results \
     queues/stored_history queues/failing_jobs dashboard/dashboard gates/limits)
 
-TOPOLOGY_TESTS := $(call tests,redis/cluster* redis/sentinel redis/modes \
-    redis/fencing* redis/replicas_all gates/failover \
+# The further files start their own topology.
+
+release.newer-redis := $(release.cluster) $(call tests,redis/cluster* \
+    redis/sentinel redis/modes redis/fencing* redis/replicas_all gates/failover \
     redis/findings* soak/cluster soak/reshard)
 
-# These gain nothing from an nginx with sanitizers: they run no nginx, have
-# sanitizers of their own, test other programs, or need dynamic modules.
-
-UNSANITIZED_TESTS := $(call tests,engine/*/* source/* docs/* packages/* \
-    compat/* compat/*/* unit/* fuzz/fuzz cli/help dashboard/dashboard dashboard/site \
-    push/clients push/location_modules */*client)
-
-VALKEY_TESTS ?= $(call tests,redis/* engine/*/* queues/history)
-
-# "make release-test" runs one of each kind on Valkey.
-
-VALKEY_SAMPLE := $(call tests,redis/acl redis/replicas redis/libraries \
+release.valkey := $(call tests,redis/acl redis/replicas redis/libraries \
     engine/queue/functions engine/queue/metrics engine/queue/model \
     engine/pubsub/history engine/log/model engine/log/runs)
 
-# CI runs fewer histories of these, and "make release-test" all.
+release.deb    := $(call tests,deb/deploy deb/packages)
+release.distro := $(call tests,deb/source)
+release.image  := $(call tests,deb/image*)
 
-MODEL_TESTS := $(call tests,engine/queue/model engine/gates/model queen/histories)
 
-# "make release-test" runs these instead of CI: the topology, backlog, mounts,
-# replies, reloads, gates and packages soaks, and upgrades from the releases
-# before the last.
+# With REDIS=cluster or REDIS=sentinel, "make test" runs the API tests, except the
+# slowest, and those that need a single server's transactions, files or statistics.
 
-TOPOLOGY_SOAKS := $(call tests,soak/cluster soak/reshard soak/sentinel \
-    redis/fencing_quorum)
+ifneq ($(filter cluster sentinel,$(REDIS)),)
+QUICK_TESTS := $(filter-out $(TOOL_TESTS) $(call tests,pubsub/damage \
+    pubsub/memory pubsub/push_rejected pubsub/push_switch push/breaker \
+    push/distant_messages push/headers push/lost push/subscription_secrets \
+    push/unserved queen/damage queen/faults queen/histories queen/limits \
+    queues/history queues/maintenance), \
+    $(call tests,admin/* queues/* queen/* pubsub/* push/* sqs/* replies/nodes \
+                 gates/limits gates/gate_routes))
+endif
 
-BACKLOG_SOAK := $(call tests,soak/backlog)
-MOUNTS_SOAK  := $(call tests,soak/mounts)
-REPLIES_SOAK := $(call tests,soak/replies soak/reloads soak/gates)
+# Files that take long start first, so that none runs alone at the end.
 
-PACKAGES_SOAK := $(call tests,packages/faults)
-
-OLD_UPGRADE_TESTS := $(filter-out t/compat/0.6.0/%, \
-                         $(call tests,compat/* compat/*/*))
-
-# It also runs these, whose npm packages take minutes to install.
-
-SENDER_TESTS := $(call tests,enqueue/senders_client push/customers_client)
-
-# These start nginx, queuectl or an application very often, or send a flood, which
-# sanitizers slow down most. CI runs them without, and "make release-test" with.
-
-HEAVY_TESTS := $(filter-out $(UNSANITIZED_TESTS) $(QUICK_TESTS), \
-    $(sort $(call tests,cli/* config/* */*config gates/apps*)))
-
-# CI runs "make test", HEAVY_TESTS and the three lists below. So the files of
-# "make test" run with and without sanitizers, and every other file runs once.
-
-CI_TESTS := $(filter-out $(TOPOLOGY_SOAKS) $(OLD_UPGRADE_TESTS) \
-                         $(BACKLOG_SOAK) $(MOUNTS_SOAK) $(REPLIES_SOAK) \
-                         $(PACKAGES_SOAK) $(SENDER_TESTS) $(HEAVY_TESTS), \
-                         $(ALL_TESTS))
-
-CI_SANITIZED := $(filter-out $(UNSANITIZED_TESTS),$(CI_TESTS))
-CI_REMAINING := $(filter-out $(QUICK_TESTS) $(CI_SANITIZED),$(CI_TESTS))
-CI_COMPUTING := $(filter t/engine/% t/unit/% t/fuzz/% t/source/%,$(CI_REMAINING))
-CI_WAITING   := $(filter-out $(CI_COMPUTING),$(CI_REMAINING))
-
-# Long files start first, so that none runs alone at the end.
-
-FIRST := $(SLOW_TESTS) $(call tests,dashboard/dashboard pubsub/pull \
-    pubsub/push_retry pubsub/dead_letter redis/away redis/replicas push/dns)
+FIRST := $(call tests,unit/unit queues/maintenance docs/run packages/* \
+    compat/*/data source/* redis/* gates/* backlog/*)
 
 ordered = $(filter $(1),$(FIRST)) $(filter-out $(FIRST),$(sort $(1)))
 

@@ -9,9 +9,16 @@ permissions:
   contents: read
 
 jobs:
-  ci:
+  test:
+    name: ${{ matrix.tier }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { tier: ci, command: .ci/run, minutes: 60 }
+          - { tier: release, command: make release-test, minutes: 300 }
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: ${{ matrix.minutes }}
     container:
       image: debian:12
       # The tests create namespaces and mounts, and wait for orphans to be reaped.
@@ -32,4 +39,4 @@ jobs:
           git -C "$RUNNER_TEMP/test-nginx" checkout cf245a0e58f2475abb73b5b4ffbb415ffb61f5d8  # 0.33
           mkdir -p /usr/local/lib/site_perl
           cp -R "$RUNNER_TEMP/test-nginx/lib/Test" /usr/local/lib/site_perl
-      - run: .ci/run
+      - run: ${{ matrix.command }}

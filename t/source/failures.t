@@ -48,8 +48,8 @@ sub stage {
 
     spurt("$dir/$file.t", $files{$file});
 
-    my ($code, $output) = run("$name.log", qw/prove --timer --exec/,
-                              "$^X -MNgxQueues::Warnings", "$dir/$file.t");
+    my ($code, $output) = run("$name.log", "$NgxQueues::Process::top/t/tools/prove",
+                              "$dir/$file.t");
 
     spurt("$dir/$name.result", "$name " . ($code ? 'FAILED' : 'passed') . " in 1 s, from 0 s\n");
 
@@ -63,6 +63,8 @@ sub report {
 }
 
 unlike(stage(test => 'passes'), qr/error\.log|died/, 'a file that passes prints nothing');
+like(slurp("$dir/test.log"), qr/^ +(?!0\.0)(\d+\.\d) CPU s  \S+passes\.t\n +\1 CPU s  in all$/m,
+     'but its cost');
 is((report())[0], 0, 'and the report succeeds');
 
 for my $file (qw/dies fails blocks/) {

@@ -559,7 +559,7 @@ sub history {
 }
 
 my $first = seed();
-my $histories = $ENV{MODEL_HISTORIES} // 40;
+my $histories = $ENV{MODEL_HISTORIES} // 100;
 my $failed = 0;
 
 for my $seed ($first .. $first + $histories - 1) {

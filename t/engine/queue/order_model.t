@@ -202,7 +202,7 @@ sub history {
 }
 
 my $first = seed();
-my $histories = $ENV{MODEL_HISTORIES} // 18;
+my $histories = $ENV{MODEL_HISTORIES} // 100;
 my $failed = 0;
 
 for my $seed ($first .. $first + $histories - 1) {
