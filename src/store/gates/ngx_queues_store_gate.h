@@ -55,6 +55,7 @@ typedef struct {
 typedef struct {
     ngx_pid_t                     pid;          /* 0: free */
     uint32_t                      running;
+    uint32_t                      local;        /* running without a grant */
     uint32_t                      waiting;
     uint32_t                      competes;     /* for the node's slots */
     ngx_msec_t                    oldest;       /* its first waiter's arrival */
@@ -80,6 +81,7 @@ typedef struct {
 /* sums over the node's workers */
 typedef struct {
     ngx_uint_t                    running;
+    ngx_uint_t                    local;
     ngx_uint_t                    waiting;
 } ngx_queues_gate_totals_t;
 

@@ -129,12 +129,17 @@ ngx_queues_ticket_set_state(ngx_queues_ticket_t *ticket,
 {
     ngx_queues_gate_t *gate = ticket->gate;
 
+    int  slots;
+
     if (ticket->state != NGX_QUEUES_TICKET_NONE) {
         ngx_queue_remove(&ticket->queue);
     }
 
-    gate->row->running += (state == NGX_QUEUES_TICKET_RUNNING)
-                          - (ticket->state == NGX_QUEUES_TICKET_RUNNING);
+    slots = (state == NGX_QUEUES_TICKET_RUNNING)
+            - (ticket->state == NGX_QUEUES_TICKET_RUNNING);
+
+    gate->row->running += slots;
+    gate->row->local += (ticket->outcome == NGX_QUEUES_GATE_LOCAL) ? slots : 0;
     gate->row->waiting += (state == NGX_QUEUES_TICKET_WAITING)
                           - (ticket->state == NGX_QUEUES_TICKET_WAITING);
 
@@ -278,6 +283,18 @@ ngx_queues_ticket_decide(ngx_queues_ticket_t *ticket,
 }
 
 
+/* After an outage, Redis may not know yet what other workers have started. */
+
+static ngx_uint_t
+ngx_queues_gate_is_full_locally(ngx_queues_gate_t *gate)
+{
+    ngx_queues_gate_totals_t totals = ngx_queues_gate_totals(gate);
+
+    return totals.local
+           && totals.running >= gate->known.settings.max_concurrency;
+}
+
+
 void
 ngx_queues_gate_decide(ngx_queues_gate_t *gate, uint64_t id,
     ngx_queues_gate_outcome_e outcome)
@@ -297,9 +314,21 @@ ngx_queues_gate_decide(ngx_queues_gate_t *gate, uint64_t id,
 
     ticket = ngx_rbtree_data(node, ngx_queues_ticket_t, node);
 
-    if (ticket->state == NGX_QUEUES_TICKET_WAITING) {
-        ngx_queues_ticket_decide(ticket, outcome);
+    if (ticket->state != NGX_QUEUES_TICKET_WAITING) {
+        return;
     }
+
+    if (outcome == NGX_QUEUES_GATE_PASSED
+        && ngx_queues_gate_is_full_locally(gate))
+    {
+        /* the next call returns the grant; a dead worker must not block it */
+
+        gate->must_replace = 1;
+        ngx_queues_gate_prune(gate);
+        return;
+    }
+
+    ngx_queues_ticket_decide(ticket, outcome);
 }
 
 

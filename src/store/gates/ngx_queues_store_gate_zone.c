@@ -151,10 +151,11 @@ ngx_queues_gate_totals_t
 ngx_queues_gate_totals(ngx_queues_gate_t *gate)
 {
     ngx_uint_t                i;
-    ngx_queues_gate_totals_t  totals = { 0, 0 };
+    ngx_queues_gate_totals_t  totals = { 0, 0, 0 };
 
     for (i = 0; i < gate->shared->nrows; i++) {
         totals.running += gate->shared->rows[i].running;
+        totals.local += gate->shared->rows[i].local;
         totals.waiting += gate->shared->rows[i].waiting;
     }
 
