@@ -96,7 +96,7 @@ PROVE = TEST_NGINX_LIB='$(abspath $(REAL_TEST_NGINX))' t/tools/prove
 .PHONY: cluster-test install-build install-cli install-run install-test install-fuzz
 .PHONY: portability-test image-ready image-test release-test sanitize-build
 .PHONY: clients kubernetes-test install-harness install-root install-ci
-.PHONY: linters list-tests
+.PHONY: linters list-tests cluster-sample newer-redis-test
 .PHONY: test-all lint compile-commands install-tools install-queuectl FORCE
 
 # the command line is built with the module where its libraries are there
@@ -329,9 +329,15 @@ release-test:
 
 # ONLY selects the dashboard's main story.
 
-cluster-test: export ONLY = story
-cluster-test:
+cluster-sample newer-redis-test: export ONLY = story
+
+cluster-test: cluster-sample
+	@$(MAKE) --no-print-directory newer-redis-test
+
+cluster-sample:
 	@$(MAKE) --no-print-directory test REDIS=cluster TESTS='$(release.cluster)'
+
+newer-redis-test: install-harness
 	@server=$$(t/tools/newer_redis '$(BUILD)') && $$server --version \
 	    && $(MAKE) --no-print-directory test REDIS=cluster \
 	       REDIS_SERVER=$$server TESTS='$(release.newer-redis)'

@@ -72,7 +72,7 @@ is($new->delete("$queues/$_")->{status}, 204, "$_: deleted") for sort keys %ids;
 
 SKIP: {
     skip 'the release has the same function library', 3
-        if !qx{diff -rq $NgxQueues::Process::top/redis ${\ release_dir()}/redis};
+        if system("diff -r $NgxQueues::Process::top/redis ${\ release_dir()}/redis >/dev/null") == 0;
 
     ok(wait_for(sub { $redis->call(qw(INFO commandstats)) =~ /client\|list/ }, 60),
        'the current node looks for unused libraries');

@@ -35,6 +35,7 @@ is(join(' ', grep { !grep { -e } glob "t/$_.t" } @names), '', 'each name in t/su
 mkdir "$dir/bin";
 spurt("$dir/list", $list);
 spurt("$dir/bin/id", "#!/bin/sh\necho 1000\n", oct 755);
+spurt("$dir/bin/sudo", "#!/bin/sh\nexit 1\n", oct 755);
 spurt("$dir/bin/make", <<"END", oct 755);
 #!/bin/sh
 shift
@@ -49,13 +50,13 @@ my ($steps) = qx{t/tools/release_test misspelled 2>&1} =~ /^Unknown step "misspe
 
 # These two would download their servers.
 
-$steps =~ s/ (?:cluster|valkey)\b//g;
+$steps =~ s/ (?:newer-redis|valkey)\b//g;
 
 my $output = qx{t/tools/release_test $steps};
 
 isnt($?, 0, 'a failed step fails the release test');
 like($output, qr/^portability +\d+ s  passed$/m, 'later steps still run');
-like($output, qr/^packaging +\d+ s  skipped: This step needs root$/m, 'one that cannot run is skipped');
+like($output, qr/^packaging +\d+ s  skipped: This step needs root or sudo$/m, 'one that cannot run is skipped');
 like($output, qr/make release-test STEPS="analyzer"\n\z/, 'the last line repeats the failed ones');
 
 for my $pair ([ plain => 'test' ], [ sanitize => 'sanitize' ]) {
