@@ -35,6 +35,7 @@ function loginPage(message) {
 
   async function onsubmit(event) {
     event.preventDefault()
+    identified.clear()                    // nginx may have been reloaded since the last login
     problem.replaceChildren()
     for (const f of [key, organization, project]) f.node.field.wrong("")
     if (!organization.text && !project.text) {
@@ -79,6 +80,7 @@ function leave(message) {
   forget()
   past.clear()
   kinds.clear()
+  identified.clear()
   resting = wait = 0
   for (const dialog of document.querySelectorAll("dialog")) dialog.close()
   bar()
