@@ -17,7 +17,7 @@ my $limit = ($ENV{FLOOD_LIMIT} // 8) * 1024 * 1024;
 my $redis = NgxQueues::RedisServer->new;
 my $server = NgxQueues::Server->new(
     workers => 2, redis => $redis,
-    http => "queues_project_limit acme/* memory=$limit; access_log off;",
+    http => "queues_project_limit acme/* memory=$limit; access_log off; queues_redis_timeout 60s;",
     locations => <<'END');
 location /        { queues_api; }
 location /api/v1/ { queues_queen_api acme/log; }
