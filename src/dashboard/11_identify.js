@@ -4,7 +4,7 @@
 /** @typedef {{ name: string, at: string }} Api */
 
 // Nodes before 0.7.0 send no Queues-Api header, but their 404 has one of these texts.
-const OLDER_NOT_FOUND = /"No API operation matches this path\."|"code":"no_such_route"/
+const OLDER_NOT_FOUND = /"(No API operation matches|There is nothing at) this path\."|"code":"no_such_route"/
 const MISDIRECTED = 421
 
 /** @type {Map<string, Promise<void>>} successful and pending probes, by root URL */

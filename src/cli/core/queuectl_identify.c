@@ -11,18 +11,29 @@
 #include <string.h>
 
 
+/* The second text is that of 0.1.0. */
+
+static int
+queuectl_identify_message(queuectl_span_t error)
+{
+    return queuectl_json_member_is(error, "message",
+                                   "No API operation matches this path.")
+           || queuectl_json_member_is(error, "message",
+                                      "There is nothing at this path.");
+}
+
+
 /* Nodes before 0.7.0 send no Queues-Api header. */
 
 static int
 queuectl_identify_older_node(queuectl_answer_t *a)
 {
-    static const char  message[] = "No API operation matches this path.";
+    queuectl_span_t nested = queuectl_json_get(a->json, "error");
 
     return a->status == 404
            && (queuectl_json_member_is(a->json, "code", "no_such_route")
-               || queuectl_json_member_is(a->json, "message", message)
-               || queuectl_json_member_is(queuectl_json_get(a->json, "error"),
-                                          "message", message));
+               || queuectl_identify_message(a->json)
+               || queuectl_identify_message(nested));
 }
 
 
