@@ -46,7 +46,7 @@ LD_OPT := -Wl,-z,relro -Wl,-z,now
 SANITIZE := $(BUILD)/sanitize
 REPORT   := $(SANITIZE)/report
 
-# -O0 halves the time to compile, and slows the tests by 5%. -g1 is enough for
+# Optimizing would take longer than it saves in the tests. -g1 is enough for
 # stack traces.
 
 SANITIZE_CC_OPT := -O0 -g1 -fno-omit-frame-pointer \

@@ -13,7 +13,6 @@ use NgxQueues::CheckLog;
 use NgxQueues::Jwt;
 use NgxQueues::Process qw/temp_dir spurt/;
 use NgxQueues::Push;
-use NgxQueues::Wait;
 
 my $limited = 'qk_limited';
 my $reader = 'qk_reader';           # of logs

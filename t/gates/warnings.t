@@ -37,8 +37,9 @@ for my $case (
     [ "queues_wait o/p/app bypass=off; $first", qr/"bypass=off" .* no request waits/ ])
 {
     my ($content, $warning) = @$case;
+    my $push = $content =~ /queues_push_target/ ? 'resolver 127.0.0.1;' : 'queues_push off;';
 
-    $server->configure(http => 'queues_gate o/p/app; resolver 127.0.0.1;',
+    $server->configure(http => "queues_gate o/p/app; $push",
         locations => "queues_wait o/p/app; location / { $first } location /a { $content }");
 
     my ($loads, $output) = $server->test_configuration;
