@@ -29,7 +29,7 @@ for my $status (200, 302, 401, 404, 503) {
     $app->on('*', { status => $status, body => '{"error":"Not Found"}' });
 
     for my $group (qw/logs topics subs snapshots/) {
-        my $result = $cli->run($group, 'list');
+        my $result = $cli->run($group, qw/list --retries 0/);
         my $directive = $group eq 'logs' ? 'queues_queen_api' : 'queues_pubsub_api';
 
         ok($result->{status}, "$status: $group list fails");
@@ -47,6 +47,11 @@ like($cli->run({ env => { QUEUES_URL => $server->url . '/only' } }, qw/topics li
      qr/key was not sent/, 'the check works without the Queues API');
 is($cli->run({ env => { QUEUES_URL => $server->url . '/guarded' } }, qw/logs list/)->{status}, 0,
    'a proxy may demand the key for all paths');
+
+for my $status (429, 503) {
+    $app->on('*', ({ status => $status }) x 2, { headers => [ 'Queues-Api' => 'queen' ], body => '{"queues":[]}' });
+    is($cli->run(qw/logs list/)->{status}, 0, "a probe that gets a proxy's $status is retried");
+}
 
 $server->finish;
 done_testing;

@@ -40,12 +40,13 @@ queuectl_identify_older_node(queuectl_answer_t *a)
 /* Whether this module serves the path.  The response's body is freed. */
 
 static int
-queuectl_identify_path(queuectl_t *q, const char *path, queuectl_answer_t *a)
+queuectl_identify_path(queuectl_t *q, const char *path, int retries,
+    queuectl_answer_t *a)
 {
     int                  is_api;
     struct curl_header  *header;
     queuectl_request_t   r = {
-        .method = "GET", .path = path, .public = 1, .no_retry = 1
+        .method = "GET", .path = path, .public = 1, .no_retry = !retries
     };
 
     (void) queuectl_http_send(q, &r, a);
@@ -68,7 +69,7 @@ queuectl_identify_api(queuectl_t *q, const char *path, const char *directive)
 
     /* the command decides whether to wait for a server that is down */
 
-    if (queuectl_identify_path(q, path, &a) || a.sent == 0) {
+    if (queuectl_identify_path(q, path, 0, &a) || a.sent == 0) {
         return QUEUECTL_OK;
     }
 
@@ -82,9 +83,17 @@ queuectl_identify_api(queuectl_t *q, const char *path, const char *directive)
      * It can be an emulator, or a proxy that rejects requests without a key.
      */
 
-    if (!queuectl_identify_path(q, "/v1/organizations/-/", &other)
-        && !queuectl_identify_path(q, "/v1/projects/-/", &other)
-        && !queuectl_identify_path(q, "/api/v1/", &other))
+    if (!queuectl_identify_path(q, "/v1/organizations/-/", 0, &other)
+        && !queuectl_identify_path(q, "/v1/projects/-/", 0, &other)
+        && !queuectl_identify_path(q, "/api/v1/", 0, &other))
+    {
+        return QUEUECTL_OK;
+    }
+
+    /* a proxy in front of the API may only have been busy */
+
+    if ((a.status == 429 || a.status == 503) && q->retries != 0
+        && queuectl_identify_path(q, path, 1, &other))
     {
         return QUEUECTL_OK;
     }
