@@ -160,7 +160,7 @@ release.cluster := $(call tests,admin/metrics admin/totals queues/fifo \
     queues/mixed_jobs queues/finished queues/redrive queen/tx queen/walkthrough \
     pubsub/snapshots pubsub/grpc_calls push/location push/reports_nodes sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
-    queues/job_keys queues/groups replies/nodes replies/pull backlog/same_results \
+    queues/job_keys queues/large_sends queues/groups replies/nodes replies/pull backlog/same_results \
     queues/stored_history queues/failing_jobs dashboard/dashboard gates/limits)
 
 # The further files start their own topology.

@@ -5,7 +5,7 @@
 use strict;
 use warnings;
 
-use Digest::SHA 'hmac_sha256_hex';
+use Digest::SHA qw/hmac_sha256_hex sha256_hex/;
 use File::Temp;
 use POSIX 'strftime';
 use Test::More;
@@ -23,8 +23,10 @@ my $dir = File::Temp->newdir;
 
 spurt("$dir/secret", "secret\n");
 
+my $other_key = 'qk_other_' . 'k' x 32;
 my %options = NgxQueues::Sqs::server_options();
-my $server = NgxQueues::Server->new(%options, redis => { clock => 1 }, http => <<"END",
+my $server = NgxQueues::Server->new(%options, redis => { clock => 1 },
+    keys => [sha256_hex($other_key) . ' other * *'], http => <<"END",
 $options{http}
 queues_redis_timeout 60s;
 queues_project_limit o/small memory=200k;
@@ -120,6 +122,40 @@ scenario deliverAt => sub {
     update($queue, contentBasedDeduplication => \1);
     is(join(' ', map { $send->(deliverAt => $soon) } 1, 2), '5 =5', 'by content');
     is($queue->counts, '0 0 5', 'each is scheduled once');
+};
+
+scenario 'Idempotency-Slot' => sub {
+    my $queue = queue();
+    my $send = sub {
+        my ($key, %with) = @_;
+
+        return describe($queue->post('/messages' . ($with{query} // ''), $with{body} // '{"body":"x"}',
+            headers => { 'Idempotency-Key' => $key, 'Idempotency-Slot' => $with{slot} // 's',
+                         Authorization => 'Bearer ' . ($with{api_key} // $server->key) }));
+    };
+    my $mixed = '{"messages":[{"body":"x","deduplicationId":"d"},{"body":"x","key":"k","ifExists":"keep"},{"body":"x"}]}';
+
+    is(join(' ', map { $send->($_) } qw/a a b b a/), '1 =1 2 =2 3', 'remembers its latest send');
+    is(join(' ', $send->(c => slot => 't'), $send->(a => api_key => $other_key), $send->('a')),
+       '4 5 =3', 'apart from other slots and principals');
+    is(join(' ', $send->(c => body => '{"body":"x","priority":1}'), $send->('a')), '400 =3', 'and rejected sends');
+    is($send->(a => query => '?delaySeconds=5'), 6, "the query's delay counts");
+    is(join(', ', map { $send->($_, body => $mixed) } qw/a b b/), '7 8 9, =7 =8 10, =7 =8 =10', 'ids and keys apply');
+    $queue->post('/purge');
+    is($send->(b => body => $mixed), '=7 =8 =10', 'after a purge');
+
+    advance(400);
+    $send->('d');
+    advance(400);
+    is(join(' ', $send->(d => slot => 't'), map { $send->($_) } qw/d e e/), '12 =11 13 =13', 'across both hashes');
+    advance(601);
+    is($send->('e'), 14, 'until the window ends');
+    update($queue, contentBasedDeduplication => \1);
+    is(join(' ', map { $send->($_) } qw/f g/), '15 =15', 'the content applies');
+
+    $queue = NgxQueues::Queue->new($server, kind => 'fifo');
+    is(join(' ', map { $send->($_, body => '{"body":"x","groupId":"g"}') } qw/a b a/), '16 17 =16',
+       'a FIFO queue remembers every send');
 };
 
 scenario 'the window' => sub {

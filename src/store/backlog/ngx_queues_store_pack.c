@@ -77,6 +77,7 @@ ngx_queues_pack_copy(ngx_queues_pack_t *pack,
     if (m == NULL
         || ngx_queues_text_keep(pool, &pack->plain.root) != NGX_OK
         || ngx_queues_text_keep(pool, &pack->plain.ref) != NGX_OK
+        || ngx_queues_text_keep(pool, &pack->plain.slot) != NGX_OK
         || ngx_queues_text_keep(pool, &pack->plain.archive) != NGX_OK)
     {
         return NGX_ERROR;

@@ -1,0 +1,88 @@
+# The header Idempotency-Slot and the query parameter maxMessages of a send.
+
+use strict;
+use warnings;
+
+use NgxQueues::Env;
+use Test::Nginx::Socket;
+
+no_shuffle();
+no_root_location();
+add_block_preprocessor(\&NgxQueues::Env::defaults);
+
+our $queues = '/v1/organizations/o/projects/p/queues';
+
+sub batch {
+    my ($count, $path) = @_;
+
+    return "POST $queues/q/messages$path\n" . '{"messages":[' . join(',', ('{"body":"x"}') x $count) . ']}';
+}
+
+sub stored { return '^\{"messages":\[(\{"messageId":"[^"]+"\},?)' . "{$_[0]}" . '\]\}' }
+
+plan('no_plan');
+run_tests();
+
+__DATA__
+
+=== the queue
+--- request eval
+qq(POST $::queues\n{"name":"q"})
+--- error_code: 201
+
+=== a slot remembers only its latest send
+--- more_headers eval
+"Authorization: Bearer qk_test-all-0123456789abcdefghijklmn\nIdempotency-Key: k\nIdempotency-Slot: " . 's' x 64
+--- request eval
+[map { main::batch($_, '') } 1, 1, 2, 1]
+--- error_code eval
+[(201) x 4]
+--- response_body_like eval
+[main::stored(1), '"duplicate":true', main::stored(2), main::stored(1)]
+
+=== a slot that is too long
+--- more_headers eval
+"Authorization: Bearer qk_test-all-0123456789abcdefghijklmn\nIdempotency-Key: k\nIdempotency-Slot: " . 's' x 65
+--- request eval
+main::batch(1, '')
+--- error_code: 400
+--- response_body_like: 1 to 64 printable.*"field":"Idempotency-Slot"
+
+=== two slots
+--- more_headers
+Authorization: Bearer qk_test-all-0123456789abcdefghijklmn
+Idempotency-Key: k
+Idempotency-Slot: a
+Idempotency-Slot: b
+--- request eval
+main::batch(1, '')
+--- error_code: 400
+--- response_body_like: must be sent once
+
+=== a slot without a key
+--- more_headers
+Authorization: Bearer qk_test-all-0123456789abcdefghijklmn
+Idempotency-Slot: a
+--- request eval
+main::batch(1, '')
+--- error_code: 400
+--- response_body_like: needs an Idempotency-Key
+
+=== maxMessages raises the limit of a send only
+--- request eval
+[map { main::batch(@$_) } [100, '?maxMessages=100'], [21, '?maxMessages=20'], [11, ''],
+     [11, '/import?maxMessages=20']]
+--- error_code eval
+[201, 400, 400, 400]
+--- response_body_like eval
+[main::stored(100), '1 to 20 message objects', '1 to 10 message objects', '1 to 10 ']
+
+=== maxMessages is clamped, like the other options in a query
+--- request eval
+[map { main::batch(@$_) } [101, '?maxMessages=101'], [10, '?maxMessages=1']]
+--- error_code eval
+[400, 201]
+--- response_body_like eval
+['1 to 100 message objects', main::stored(10)]
+--- error_log
+query parameter "maxMessages" was not applied as given
