@@ -14,6 +14,6 @@ plan skip_all => 'the release has no packages' if !release_at_least('0.6.0');
 
 local $ENV{NGX_QUEUES_MODULE} = release_module();
 
-subtest $_, \&run_file, $_ for @SCENARIO_FILES;
+subtest $_, \&run_file, $_ for @SCENARIO_FILES, qw{t/packages/options.t t/packages/polls.t};
 
 done_testing;

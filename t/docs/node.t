@@ -57,10 +57,10 @@ like(script_ok('the handler with retry settings runs', $home,
      qr/notify: Error: status 404/, 'and reports its failure');
 
 script_ok('TypeScript accepts correct calls, and rejects the others', $home,
-    "cd shop; cp $top/t/packages/node_types.cts .\n"
+    "cd shop; cp $top/t/packages/node/types.cts .\n"
     . npm_install('t/tools/lint.d') . '/node_modules/.bin/tsc --strict --noEmit '
     . '--skipDefaultLibCheck --module nodenext --lib es2022,webworker '
-    . 'typed.mts node_types.cts');
+    . 'typed.mts types.cts');
 
 $server->finish;
 

@@ -41,7 +41,7 @@ const commands = {
     worker = new Worker(
       entries.map((entry) => entry.queue ? { ...entry, queue: queues[entry.queue] } : queues[entry]),
       Object.fromEntries(Object.entries(handlers).map(([name, handler]) => [name, { ...handler, run }])),
-      { ...options, onError: (error, { id }) => print({ event: "error", id, error: describe(error) }) })
+      { ...options, onError: (error, { id, outcome }) => print({ event: "error", id, outcome, error: describe(error) }) })
   },
   run() {
     worker.run().catch(describe).then((error) => print({ event: "stopped", error }))

@@ -35,7 +35,7 @@ def describe(error):
 def handle(job):
     emit(event="start", id=job.id, name=job.name, data=job.data,
          attributes=job.attributes, attempt=job.attempt,
-         isLastAttempt=job.is_last_attempt)
+         isLastAttempt=job.is_last_attempt, queue=job.queue, sentAt=job.sent_at)
     data = job.data if isinstance(job.data, dict) else {}
     if "progress" in data:
         job.progress(data["progress"])
@@ -55,7 +55,7 @@ def handle(job):
 
 
 def on_error(error, job):
-    emit(event="error", id=job.id, error=describe(error))
+    emit(event="error", id=job.id, outcome=job.outcome, error=describe(error))
 
 
 def run():
@@ -70,8 +70,9 @@ def call_queue(queue, method, arguments):
     match method, *arguments:
         case "send", name, data, options:
             value = queue.send(name, data, **snake_case(options))
-        case "sendMany", jobs:
-            value = queue.send_many(rename(jobs, snake_case))
+        case "sendMany", jobs, *options:
+            value = queue.send_many(rename(jobs, snake_case),
+                                    **snake_case(dict(*options)))
         case "result", id, *options:
             return queue.result(id, **snake_case(dict(*options)))
         case "cancel", {"key": key}:

@@ -45,7 +45,7 @@ sub failure {
 scenario $server, 'results', sub {
     my ($app) = @_;
 
-    my $id = $app->queue(@RECORDS)->job({ result => 0 });
+    my $id = $app->queue(@RECORDS, maxMessageBytes => 262_144)->job({ result => 0 });
 
     is($app->error(result => 'q', $id, { timeoutSeconds => 0 })->{state}, 'visible',
        'a timeout has the current state');

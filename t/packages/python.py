@@ -44,6 +44,14 @@ class Package(unittest.TestCase):
         self.assertEqual(in_child(connections_for_a_send), "1")
         self.assertEqual(connections_for_a_send(), 0)
 
+    def test_a_fork_shares_no_slot(self):
+        with mock.patch.object(_http, "REUSE_SLOT_SECONDS", 600):
+            used = _http.Idempotency()
+        used.free_slot()
+        self.assertNotEqual(in_child(lambda: _http.Idempotency()._slot),
+                            used._slot)
+        self.assertEqual(_http.Idempotency()._slot, used._slot)
+
     def test_forks_do_not_retry_in_step(self):
         first, second = (in_child(lambda: _http.backoff(1, QueuesError("")))
                          for _ in range(2))
@@ -71,6 +79,7 @@ class Package(unittest.TestCase):
         slot.read()
         self.queue.send("a")
         [lease] = slot.leases = worker._leases(
+            self.queue,
             self.queue.request("POST", "/messages/receive", {}), print)
 
         slot.advance(is_stopping=False)
@@ -113,7 +122,7 @@ class Package(unittest.TestCase):
               mock.patch("ngx_queues._http.time") as clock,
               self.assertRaises(QueuesError)):
             clock.monotonic = lambda: clock.sleep.call_count
-            self.queue.result("id", timeout_seconds=60)
+            self.queue.result(self.queue.name, timeout_seconds=60)
         self.assertEqual(clock.monotonic(), 60)
 
 

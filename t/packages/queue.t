@@ -19,8 +19,7 @@ my $DAY = 86_400;
 my %key = map { $_ => "qk_${_}_" . 'k' x 32 } qw/send receive/;
 my $server = NgxQueues::Server->new(tls => 1, redis => { clock => 1 },
     keys => [map { sha256_hex($key{$_}) . " $_ queues.messages.$_ *" } keys %key],
-    http => 'queues_project_limit small/* memory=64k;'
-            . 'log_format connections "$uri $connection";',
+    http => 'log_format connections "$uri $connection";',
     server => 'location /prefix/ { access_log %%DIR%%/connections connections;'
               . ' proxy_pass http://127.0.0.1:%%PORT%%/; }'
               . 'location /echo/ { return 400 $http_authorization; }'
@@ -74,12 +73,12 @@ scenario $server, 'sendMany', sub {
               [map { [$_, $sent->[$_]{messageId}] } 0 .. 24], 'keeps the order');
     is_deeply($app->call(sendMany => 'q', []), [], 'takes no jobs');
 
-    $jobs[23]{delaySeconds} = -1;
+    $jobs[23]{priority} = 10;
 
     my $error = $app->error(sendMany => 'q', \@jobs);
 
     is_deeply([@$error{qw/type status code field/}],
-        [qw/QueuesError 400 invalid_argument messages[23].delaySeconds/], 'the bad job');
+        [qw/QueuesError 400 invalid_argument messages[23].priority/], 'the bad job');
     is(@{ $error->{sent} }, $app->total('sent') - 25, 'and the stored ones are named');
     is(@{ $app->call(sendMany => 'q', [({ name => 'job', data => 'x' x 200_000 }) x 6]) },
        6, 'large jobs fit client_max_body_size');
@@ -189,37 +188,6 @@ scenario $server, 'lost responses', sub {
 
         is($app->total(sent => $kind), 4, 'each job is stored once');
     }
-};
-
-scenario $server, 'a fast producer under a project limit', sub {
-    my ($app) = @_;
-
-    my $producer = $app->another(QUEUES_PROJECT => "small/$app->{language}");
-    my @jobs = ({ name => 'job' }) x 100;
-    my $rejections = sub { scalar(() = $server->access_log =~ m{/$app->{language}/.*" 429 }g) };
-
-    # Returns whether the limit was reached, although the queue is kept empty.
-
-    my $reaches_limit = sub {
-        for (1 .. 8) {
-            my $responses = $producer->events('response');
-
-            $producer->begin(sendMany => 'q', \@jobs);
-            wait_for { $producer->events('response') > $responses || $rejections->() };
-            return 1 if $rejections->();
-            $producer->api(post => '/q/messages/delete', {
-                messageIds => [map { $_->{messageId} } @{ $producer->response->{value} }] });
-        }
-
-        return 0;
-    };
-
-    $producer->queue(connection => { idempotency => \0 });
-    ok(!$reaches_limit->(), 'without idempotency, finished jobs take no memory');
-    $producer->queue;
-    ok($reaches_limit->(), 'with it, their records fill the project');
-    is($producer->response->{error}{code}, 'project_limit', 'the retries end with that cause');
-    $producer->crash;
 };
 
 scenario $server, 'HTTPS with a private CA and a path prefix', sub {

@@ -39,6 +39,8 @@ our $PYTHON = $ENV{PACKAGE_PYTHON} // '/usr/bin/python3';
 our %PYTHON_ENV = (PYTHONPATH => "$top/src/clients/python", PYTHONDONTWRITEBYTECODE => '',
                    PYTHONPYCACHEPREFIX => "$top/build/pycache");
 
+# The scenarios that also pass with the packages of 0.6.0
+
 our @SCENARIO_FILES = map { "t/packages/$_.t" } qw/queue outcomes slots heartbeats reports/;
 
 # t/compat points these to a release: the tree with the packages and their
@@ -131,7 +133,8 @@ sub relay {
 sub relay_locations {
     my ($pattern) = @_;
 
-    return "location ~ ^/(\\d+)($pattern)\$" . ' { proxy_pass http://127.0.0.1:$1$2; }'
+    return "location ~ ^/(\\d+)($pattern)\$"
+           . ' { proxy_pass http://127.0.0.1:$1$2; proxy_ignore_client_abort on; }'
            . 'location ~ ^/\d+(.*) { proxy_pass http://127.0.0.1:%%PORT%%$1$is_args$args; }';
 }
 

@@ -36,18 +36,20 @@ sub url {
 }
 
 sub take {
-    my ($self) = @_;
+    my ($self, $method) = @_;
+
+    $method //= 'POST';
 
     my $socket = $self->{listener}->accept or die "no request arrived: $!\n";
     my $head = do { local $/ = "\r\n\r\n"; <$socket> };
-    my ($path) = $head =~ /\APOST (\S+)/ or die "not a POST: $head\n";
+    my ($path) = $head =~ /\A$method (\S+)/ or die "not a $method: $head\n";
     my %headers;
 
     $headers{ lc $1 } = $2 while $head =~ /^([\w-]+): (.*)\r$/mg;
-    read $socket, my $body, $headers{'content-length'};
+    read $socket, my $body, $headers{'content-length'} // 0;
 
     return { socket => $socket, path => $path, headers => \%headers,
-             body => $body, json => decode_json($body) };
+             body => $body, json => $body && decode_json($body) };
 }
 
 sub pass {
@@ -81,8 +83,7 @@ sub forward {
     my ($self, $request) = @_;
 
     return $self->{client}->post(@$request{qw/path body/}, headers => {
-        'Content-Type'    => $request->{headers}{'content-type'},
-        'Idempotency-Key' => $request->{headers}{'idempotency-key'},
+        map { $_ => $request->{headers}{ lc $_ } } qw/Content-Type Idempotency-Key Idempotency-Slot/
     });
 }
 

@@ -2,7 +2,7 @@
 
 const { MAX_ATTEMPTS, MAX_DELAY_SECONDS, checkInteger, checkNumber, checkOptions } = require("./limits")
 
-/** @typedef {{ run?: (job: import("..").Job) => unknown, attempts: number, delaysSeconds: readonly number[], timeoutSeconds?: number }} Handler */
+/** @typedef {{ run?: (job: import("./job").Job) => unknown, attempts: number, delaysSeconds: readonly number[], timeoutSeconds?: number }} Handler */
 
 /** @type {Handler} Also applies to a job without a handler. */
 const DEFAULTS = { attempts: 10, delaysSeconds: [10, 60, 300, 1800, 7200] }
@@ -26,7 +26,7 @@ function readHandler(name, handler) {
 function readHandlers(handlers) {
   // A Map's entries and a class's methods are not the object's own fields.
   if (typeof handlers !== "object" || !handlers || (Object.keys(handlers).length === 0 && handlers.constructor?.name !== "Object")) {
-    throw new TypeError("the handlers must be a plain object that maps job names to functions")
+    throw new TypeError('the handlers must be a plain object that maps job names to functions; the name "*" matches all other jobs')
   }
   return new Map(Object.entries(handlers).map(([name, handler]) => [name, readHandler(name, handler)]))
 }

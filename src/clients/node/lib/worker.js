@@ -4,12 +4,14 @@
 
 const { inspect } = require("node:util")
 const { readHandlers } = require("./handlers")
+const { labelOf } = require("./job")
 const { MAX_DELAY_SECONDS, checkInteger, checkNumber, checkOptions } = require("./limits")
 const { Loop } = require("./loop")
 const { remoteQueues } = require("./queue")
 const { OutageLog } = require("./retry")
 
 /** @import * as api from ".." */
+/** @import { FailedJob } from "./job" */
 /** @typedef {api.Queue | (api.Queue | { queue: api.Queue, weight: number })[]} Queues */
 
 // These backoffs add up to about 10 seconds, as for a send.
@@ -29,7 +31,7 @@ function readQueues(queues) {
   const entries = [queues].flat().map((entry) => {
     const weighted = typeof entry === "object" && entry !== null && "queue" in entry
     const remote = remoteQueues.get(weighted ? entry.queue : entry)
-    if (!remote) throw new TypeError("a worker takes a Queue, a list of them, or a list of { queue, weight }")
+    if (!remote) throw new TypeError("a worker takes a Queue of its own package version, a list of them, or a list of { queue, weight }")
     return { remote, weight: weighted ? checkNumber(`the weight of queue ${remote.name}`, entry.weight, 0.001, 1e6) : undefined }
   })
   if (entries.length === 0) throw new TypeError("a worker needs at least one queue")
@@ -90,12 +92,13 @@ class Worker {
     await this.#active?.finished.catch(() => {}) // run() reports the error
   }
 
-  /** @param {"run" | "drain"} mode @param {number} maxFailures @param {(error: Error, job: api.Job) => void} onError */
+  /** @param {"run" | "drain"} mode @param {number} maxFailures @param {(error: Error, job: FailedJob) => unknown} onError */
   async #start(mode, maxFailures, onError) {
     if (this.#active) throw new Error("the worker is already running; await stop() first")
     const loop = new Loop(this.#queues, this.#slots, this.#shutdownSeconds, {
       handlers: this.#handlers,
       visibilityTimeoutSeconds: this.#visibilityTimeoutSeconds,
+      logger: this.#logger,
       outages: new OutageLog(this.#logger),
       maxFailures,
       onError,
@@ -104,9 +107,9 @@ class Worker {
     await this.#active.finished
   }
 
-  /** @param {Error} error @param {api.Job} job */
+  /** @param {Error} error @param {FailedJob} job */
   async #notify(error, job) {
-    const label = `job ${job.name} (${job.id}), attempt ${job.attempt}`
+    const label = `${labelOf(job)}, attempt ${job.attempt}`
     try {
       if (this.#onError) await this.#onError(error, job)
       else this.#logger.error(`${label}: ${describe(error)}`)

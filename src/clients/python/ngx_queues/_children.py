@@ -152,7 +152,7 @@ def _serve(pipe: Connection, lifeline: Connection,
         while True:
             job: Job = pipe.recv()
             job._on_progress = send
-            outcome = runner.run(functions[job.name], job)
+            outcome = runner.run(functions.get(job.name) or functions["*"], job)
             job._on_progress = None
             for stream in sys.stdout, sys.stderr:  # a kill would lose these
                 with contextlib.suppress(AttributeError, OSError, ValueError):

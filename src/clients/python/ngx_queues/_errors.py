@@ -1,11 +1,14 @@
 """The exceptions, and the checks of arguments."""
 
+import datetime
 import logging
 import math
 from typing import Any
 
 MAX_DELAY_SECONDS = 43_200
 MAX_ATTEMPTS = 1_000
+
+Delay = float | datetime.timedelta
 
 log = logging.getLogger("ngx_queues")
 
@@ -43,10 +46,9 @@ class PermanentError(Exception):
 class Postpone(Exception):
     """Raise this in a handler to run the job later. It uses no attempt."""
 
-    def __init__(self, seconds: float):
-        check_number("seconds", seconds, 0, MAX_DELAY_SECONDS)
+    def __init__(self, seconds: Delay):
         super().__init__(seconds)
-        self.seconds = math.ceil(seconds)
+        self.seconds = round_delay("seconds", seconds, MAX_DELAY_SECONDS)
 
 
 def is_temporary(error: QueuesError) -> bool:
@@ -55,9 +57,9 @@ def is_temporary(error: QueuesError) -> bool:
 
 
 def is_outage(error: QueuesError) -> bool:
-    """For a URL that has worked: a proxy without a backend can return 404."""
-    return is_temporary(error) or (error.status == 404
-                                   and error.code == "invalid_response")
+    """For a URL that has worked: a maintenance page can have any status."""
+    return is_temporary(error) or (error.code == "invalid_response"
+                                   and error.status not in (400, 401, 403, 413))
 
 
 def check_number(name: str, value: float, least: float,
@@ -67,6 +69,18 @@ def check_number(name: str, value: float, least: float,
     if not least <= value <= most:
         rule = f"at least {least}" if most == math.inf else f"{least} to {most}"
         raise ValueError(f"{name} must be {rule}, not {value!r}")
+
+
+def round_delay(name: str, delay: Delay, most: float = math.inf) -> int:
+    """A computed delay can be fractional or negative."""
+    if isinstance(delay, datetime.timedelta):
+        delay = delay.total_seconds()
+    if isinstance(delay, float) and not math.isfinite(delay):
+        raise ValueError(f"{name} must not be {delay}")
+    if isinstance(delay, (int, float)) and delay < 0:
+        return 0
+    check_number(name, delay, 0, most)
+    return math.ceil(delay)
 
 
 def check_integer(name: str, value: int, least: int,

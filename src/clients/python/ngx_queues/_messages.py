@@ -2,17 +2,20 @@
 
 import datetime
 import hashlib
+import math
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
-from ._errors import MAX_ATTEMPTS, check_integer, check_name
+from ._errors import (MAX_ATTEMPTS, MAX_DELAY_SECONDS, check_integer,
+                      check_name, check_number, round_delay)
 from ._http import Json, encode
 
 T = TypeVar("T")
 
 MAX_BATCH = 10
 MAX_BATCH_BYTES = 512 * 1024  # half of nginx's default client_max_body_size
+MAX_RETRY_DELAYS = 20
 
 
 def _rename(value: Any, convert: Callable[[str], str]) -> Any:
@@ -48,7 +51,33 @@ def job_name(message: Json) -> str:
                or "default")
 
 
+def _encode_delays(delays: Sequence[float]) -> str:
+    if not (isinstance(delays, Sequence)
+            and 1 <= len(delays) <= MAX_RETRY_DELAYS):
+        raise TypeError("retry_delays_seconds must be a list of 1 to "
+                        f"{MAX_RETRY_DELAYS} numbers")
+    for delay in delays:
+        check_number("retry_delays_seconds", delay, 0, MAX_DELAY_SECONDS)
+    return ",".join(f"{round(delay, 3):.8g}" for delay in delays)
+
+
+def decode_delays(text: str) -> tuple[float, ...] | None:
+    parts = text.split(",")
+    if len(parts) <= MAX_RETRY_DELAYS and all(
+            re.fullmatch(r"[0-9]+(\.[0-9]+)?", part)
+            and float(part) <= MAX_DELAY_SECONDS for part in parts):
+        return tuple(map(float, parts))
+    return None
+
+
+def decode_count(text: str, most: int) -> int | None:
+    is_valid = re.fullmatch("[1-9][0-9]*", text) and int(text) <= most
+    return int(text) if is_valid else None
+
+
 def new_message(name: str, data: Any = None, *, attempts: int | None = None,
+                retry_delays_seconds: Sequence[float] | None = None,
+                timeout_seconds: float | None = None,
                 attributes: Mapping[str, str] | None = None,
                 **options: Any) -> Json:
     check_name("job", name)
@@ -56,10 +85,19 @@ def new_message(name: str, data: Any = None, *, attempts: int | None = None,
         raise TypeError("A job has no option body; pass it as data")
     message = camel_case(options)
     message["body"] = encode(data).decode()
-    message["attributes"] = {**(attributes or {}), "job.name": name}
+    message["attributes"] = stored = {**(attributes or {}), "job.name": name}
     if attempts is not None:
         check_integer("attempts", attempts, 1, MAX_ATTEMPTS)
-        message["attributes"]["job.attempts"] = str(attempts)
+        stored["job.attempts"] = str(attempts)
+    if retry_delays_seconds is not None:
+        stored["job.retryDelaysSeconds"] = _encode_delays(retry_delays_seconds)
+    if timeout_seconds is not None:
+        check_number("timeout_seconds", timeout_seconds, 0.001,
+                     MAX_DELAY_SECONDS)
+        stored["job.timeoutSeconds"] = str(math.ceil(timeout_seconds))
+    if isinstance(delay := message.get("delaySeconds"),
+                  (int, float, datetime.timedelta)):
+        message["delaySeconds"] = round_delay("delay_seconds", delay)
     if message.get("key") is not None:
         message["key"] = job_key(message["key"])
     if isinstance(due := message.get("deliverAt"), datetime.datetime):
@@ -69,13 +107,14 @@ def new_message(name: str, data: Any = None, *, attempts: int | None = None,
     return message
 
 
-def batches(items: list[T], entry: Callable[[T], Json]) -> Iterator[list[T]]:
+def batches(items: list[T], entry: Callable[[T], Json],
+            most: int = MAX_BATCH) -> Iterator[list[T]]:
     """Splits the items so that the entries of each part fit in one request."""
     batch: list[T] = []
     batch_bytes = 0
     for item in items:
         size = len(encode(entry(item)))
-        if batch and (len(batch) == MAX_BATCH
+        if batch and (len(batch) == most
                       or batch_bytes + size > MAX_BATCH_BYTES):
             yield batch
             batch, batch_bytes = [], 0

@@ -3,21 +3,21 @@
 import contextlib
 import json
 import math
-import os
 import re
 import time
-import urllib.parse
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ._errors import (MAX_ATTEMPTS, JobError, QueuesError, check_name,
-                      check_number, log)
-from ._http import RETRY_SECONDS, Client, Json, environment
-from ._messages import (batches, camel_case, job_key, job_name, new_message,
-                        snake_case)
+from ._errors import (MAX_ATTEMPTS, JobError, QueuesError, check_integer,
+                      check_name, check_number, log)
+from ._http import RETRY_SECONDS, Client, Idempotency, Json, environment
+from ._messages import (MAX_BATCH, batches, camel_case, job_key, job_name,
+                        new_message, snake_case)
 
 DAY = 86_400
 MAX_WAIT_SECONDS = 20
+MAX_BATCH_SIZE = 100
+MAX_MESSAGE_BYTES = 1024 * 1024
 NOT_FOUND = ("message_not_found", "queue_not_found")
 
 
@@ -53,13 +53,16 @@ class Queue:
         """
         return self._send(new_message(name, data, **options))[0]
 
-    def send_many(self, jobs: Iterable[Mapping[str, Any]]) -> list[Json]:
+    def send_many(self, jobs: Iterable[Mapping[str, Any]], *,
+                  batch_size: int = MAX_BATCH) -> list[Json]:
         """Each job has the arguments of `send()`. This is not atomic."""
+        check_integer("batch_size", batch_size, 1, MAX_BATCH_SIZE)
+        query = f"?maxMessages={batch_size}" if batch_size > MAX_BATCH else ""
         sent: list[Json] = []
         try:
             for batch in list(batches([new_message(**job) for job in jobs],
-                                      lambda message: message)):
-                sent += self._send({"messages": batch})
+                                      lambda message: message, batch_size)):
+                sent += self._send({"messages": batch}, query)
         except QueuesError as error:
             def renumber(text: str) -> str:
                 return re.sub(r"(?<=messages\[)\d+",
@@ -84,8 +87,9 @@ class Queue:
         while True:
             job = self._get(id, remaining)
             if job is None:
-                raise JobError(f"Job {id} is not in the queue {self.name}, and "
-                               "has no record; see finished_retention_seconds")
+                raise JobError(
+                    f"Job {id!r} is not in the queue {self.name}, and has no "
+                    "record; see finished_retention_seconds")
             if "finished_at" in job:
                 return _result_of(job)
             remaining = deadline - time.monotonic()
@@ -100,7 +104,8 @@ class Queue:
         if (id is None) == (key is None):
             raise TypeError("cancel() takes either an id or a key")
         if key is None:
-            return self._request_found("DELETE", _message_path(id)) is not None
+            return _is_message_id(id) and self._request_found(
+                "DELETE", f"/messages/{id}") is not None
 
         existed = False
         while response := self._request_found(
@@ -125,7 +130,7 @@ class Queue:
 
     def configure(self) -> None:
         """Applies the settings to the queue, and logs each change."""
-        self._update(self._request_creating("GET", ""), self._settings)
+        self._update(self._describe(), self._settings)
 
     # These wait for the first request, so an import needs no environment.
 
@@ -170,16 +175,25 @@ class Queue:
         self._create(options.get("retry_seconds", RETRY_SECONDS))
         return self._request(method, path, body, **options)
 
-    def _send(self, body: Json) -> list[Json]:
+    def _describe(self, retry_seconds: float = RETRY_SECONDS) -> Json:
+        return self._request_creating("GET", "", expects="queueId",
+                                      retry_seconds=retry_seconds)
+
+    def _send(self, body: Json, query: str = "") -> list[Json]:
+        idempotency = Idempotency() if self._idempotency else None
         response = self._request_creating(
-            "POST", "/messages", body,
-            idempotency_key=os.urandom(16).hex() if self._idempotency else None)
+            "POST", f"/messages{query}", body, expects="messages",
+            idempotency=idempotency)
+        if idempotency:
+            idempotency.free_slot()
         return [snake_case(entry) for entry in response["messages"]]
 
     def _get(self, id: str, seconds: float) -> Json | None:
+        if not _is_message_id(id):
+            return None
         wait_seconds = math.ceil(min(seconds, MAX_WAIT_SECONDS))
         message = self._request_found(
-            "GET", f"{_message_path(id)}?waitSeconds={wait_seconds}",
+            "GET", f"/messages/{id}?waitSeconds={wait_seconds}",
             wait_seconds=wait_seconds,
             retry_seconds=max(seconds, RETRY_SECONDS))
         if message is None:
@@ -200,7 +214,7 @@ class Queue:
         queue: Json = {
             "name": self.name, "kind": "fifo" if fifo else "standard",
             "retentionSeconds": 400 * DAY, "redrivePolicy": {},
-            **self._settings}
+            "maxMessageBytes": MAX_MESSAGE_BYTES, **self._settings}
         queues = [queue]
         if queue["redrivePolicy"] is not None:
             queue["redrivePolicy"] = policy = {
@@ -208,7 +222,8 @@ class Queue:
                 "maxReceiveCount": MAX_ATTEMPTS, **queue["redrivePolicy"]}
             if policy["deadLetterQueueId"] == dead_name:
                 queues.insert(0, {"name": dead_name, "kind": queue["kind"],
-                                  "retentionSeconds": 30 * DAY})
+                                  "retentionSeconds": 30 * DAY,
+                                  "maxMessageBytes": MAX_MESSAGE_BYTES})
         for fields in queues:
             try:
                 self._client.request("POST", self._queues_path, fields,
@@ -232,7 +247,7 @@ class Queue:
         if policy := changes.get("redrivePolicy"):
             changes["redrivePolicy"] = {
                 **(current.get("redrivePolicy") or {}), **policy}
-        updated = self._request("PATCH", "", changes,
+        updated = self._request("PATCH", "", changes, expects="queueId",
                                 retry_seconds=retry_seconds)
         for name in changes:
             before, after = _shown(current, name), _shown(updated, name)
@@ -242,11 +257,12 @@ class Queue:
         return updated
 
 
-def _message_path(id: str | None) -> str:
-    if not isinstance(id, str) or not id.strip("."):
+def _is_message_id(id: str | None) -> bool:
+    """For any other id, the server's 404 would look like a wrong URL's."""
+    if not isinstance(id, str):
         raise TypeError(f"A job's id must be its message_id, not {id!r}")
-    # nginx decodes %2F before it routes, so it must not see a slash either way.
-    return "/messages/" + urllib.parse.quote(id.replace("/", "%2F"))
+    return bool(re.fullmatch("(?i)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}",
+                             id))
 
 
 def _result_of(job: Json) -> Any:

@@ -52,6 +52,9 @@ class Worker:
         self._loop: Loop | None = None
         self._is_stopping = False
         self.concurrency = concurrency
+        if callable(handlers):
+            raise TypeError("handlers must map job names to functions; the "
+                            'name "*" matches all other jobs')
         for name, handler in (handlers or {}).items():
             options: dict[str, Any] = dict(
                 handler if isinstance(handler, Mapping) else {"run": handler})
@@ -143,13 +146,14 @@ class Worker:
     def _drain_one(self, queue: Queue, runner: Runner,
                    on_error: OnError) -> bool:
         # The longest timeout replaces heartbeats, also at a breakpoint.
-        leases = self._leases(queue.request("POST", "/messages/receive", {
-            "waitSeconds": 0, "visibilityTimeoutSeconds": MAX_DELAY_SECONDS,
-        }), on_error)
+        response = queue.request("POST", "/messages/receive", {
+            "waitSeconds": 0, "visibilityTimeoutSeconds": MAX_DELAY_SECONDS})
+        leases = self._leases(queue, response, on_error)
         for lease in leases:
             try:
                 if lease.prepare():
-                    function = self._functions[lease.job.name]
+                    function = (self._functions.get(lease.job.name)
+                                or self._functions["*"])
                     lease.end(runner.run(function, lease.job))
             finally:
                 if not lease.route:  # KeyboardInterrupt
@@ -157,8 +161,9 @@ class Worker:
                 _report(queue, lease)
         return bool(leases)
 
-    def _leases(self, response: Json, on_error: OnError) -> list[Lease]:
-        return [Lease(message, response.get("keepsFinished", False),
+    def _leases(self, queue: Queue, response: Json,
+                on_error: OnError) -> list[Lease]:
+        return [Lease(queue.name, message, response.get("keepsFinished", False),
                       self._policies, on_error)
                 for message in response["messages"]]
 

@@ -1,39 +1,14 @@
-// The behavior that only the Node.js package has. node.t provides the broker.
+// The Node.js package's arguments, errors and logs.
 
 import assert from "node:assert/strict"
 import { execFileSync } from "node:child_process"
-import { randomUUID } from "node:crypto"
-import { once } from "node:events"
 import { writeFileSync } from "node:fs"
-import http from "node:http"
-import { createRequire } from "node:module"
 import { describe, it } from "node:test"
-import { setTimeout as sleep } from "node:timers/promises"
 import { inspect } from "node:util"
-import * as exported from "../../src/clients/node/index.js"
+import * as exported from "../../../src/clients/node/index.js"
+import { PACKAGE, Postpone, Queue, Worker, loggerTo, newQueue, require, start, startProxy, until } from "./helpers.mjs"
 
-const { Postpone, Queue, Worker } = exported
 const { QUEUES_KEY, QUEUES_URL, TMPDIR } = process.env
-const require = createRequire(import.meta.url)
-const PACKAGE = require.resolve("../../src/clients/node")
-
-/** @param {exported.ConnectionOptions} [connection] */
-const newQueue = (connection) => new Queue(randomUUID(), { finishedRetentionSeconds: 600 }, connection)
-
-/** @param {string[]} lines */
-const loggerTo = (lines) => Object.fromEntries(["info", "warn", "error"].map((level) => [level, (line) => lines.push(line)]))
-
-/** @param {() => unknown} condition */
-async function until(condition) {
-  while (!await condition()) await sleep(10)
-}
-
-/** Runs a worker until the test ends. @param {import("node:test").TestContext} test @param {exported.Worker} worker */
-function start(test, worker) {
-  worker.run()
-  test.after(() => worker.stop())
-  return worker
-}
 
 /** Calls a method of the queue in another process, and blocks this one. @param {exported.Queue} queue @param {string} call */
 const callSync = (queue, call, env = process.env) =>
@@ -58,21 +33,23 @@ it("bad arguments are named", async () => {
     [() => queue.send("a", run), /function cannot be converted/],
     [() => queue.send("a", 1, { delaySeconds: NaN }), /delaySeconds must not be NaN/],
     [() => queue.send("a", 1, { deliverAt: new Date("") }), /deliverAt must not be Invalid Date/],
-    [() => queue.cancel(".."), /messageId/],
+    [() => queue.get(123), /messageId/],
     [() => queue.result("a", { timeout: 1 }), /unknown option "timeout"/],
     [() => queue.request("POST", "pause"), /start with "\/"/],
     [() => new Worker("a", {}), /takes a Queue/],
     [() => new Worker([queue, { queue, weight: 1 }], {}), /all queues or to none/],
-    [() => new Worker(queue, run), /maps job names/],
+    [() => new Worker(queue, run), /the name "\*"/],
     [() => new Worker(queue, new Map([["a", run]])), /plain object/],
     [() => new Worker(queue, { a: { run, retries: 1 } }), /unknown option "retries" of handler "a"/],
     [() => new Worker(queue, {}, { concurrency: "2" }), /concurrency .* string 2/],
+    [() => new Postpone("1"), /string 1/],
+    [() => new Postpone(NaN), /NaN/],
     [() => new Postpone(43_201), /43200/],
   ]) await assert.rejects(async () => call(), message)
 })
 
 it("a request whose timeout outlasts the time for retries is still repeated", async () => {
-  const { retry } = require("../../src/clients/node/lib/retry")
+  const { retry } = require("../../../src/clients/node/lib/retry")
   let requests = 0
   const request = () => Promise.reject(new exported.QueuesError(`request ${++requests}`, { code: "connection_failed" }))
   await assert.rejects(retry(request, 0), /request 2/)
@@ -145,7 +122,7 @@ describe("concurrently", { concurrency: true }, () => {
     assert.equal((await queue.get(stuck.messageId)).state, "retrying")
   })
 
-  it("stop() does not wait for such a handler", async (test) => {
+  it("stop() gives up on such a handler", async (test) => {
     const queue = newQueue()
     const { messageId } = await queue.send("stuck")
     let signal
@@ -171,14 +148,9 @@ describe("concurrently", { concurrency: true }, () => {
 
   it("a proxy's 404 page is a wrong URL at the start, and an outage later", async (test) => {
     let hasBackend = false
-    const proxy = http.createServer((request, response) => {
-      if (!hasBackend) return response.writeHead(404).end("no backend")
-      const { method, headers, url } = request
-      request.pipe(http.request(QUEUES_URL + url, { method, headers }, (reply) => reply.pipe(response.writeHead(reply.statusCode))))
-    })
-    await once(proxy.listen(0, "127.0.0.1").unref(), "listening")
+    const url = await startProxy((request, forward) => hasBackend ? forward() : [404, "no backend"])
     const lines = []
-    const queue = newQueue({ url: `http://127.0.0.1:${proxy.address().port}`, logger: loggerTo(lines) })
+    const queue = newQueue({ url, logger: loggerTo(lines) })
     const worker = new Worker(queue, { cut() { hasBackend = false }, next: () => 1 })
     await assert.rejects(worker.run(), { status: 404, code: "invalid_response" })
 

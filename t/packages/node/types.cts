@@ -35,3 +35,22 @@ new Worker(videos, { encode: { run(job: Job<number>) {} } })
 new Worker([emails, videos], handlers)
 // @ts-expect-error: weights keep the types
 new Worker([{ queue: videos, weight: 1 }], { encode: (job) => job.data.toFixed() })
+
+emails.send("digest", null, { retryDelaysSeconds: [10, 120], timeoutSeconds: 5 })
+emails.sendMany([], { batchSize: 100 })
+emails.result("id", { signal: AbortSignal.timeout(1000) })
+new Worker(untyped, { "*": (job) => job.data.field + job.queue.length + Date.parse(job.sentAt) })
+new Worker(emails, { "*": (job) => job.name === "welcome" && job.data.userId.toFixed() })
+new Worker([emails, videos], { encode: (job) => job.data.trim(), "*": { run: (job) => job.name.length, attempts: 3 } })
+new Worker(emails, { ...handlers, "*"(job: Job) {} }, { onError: (error, job) => job.outcome.length })
+
+const jobOfATest: Job<null> = {
+  id: "1", name: "digest", data: null, attributes: {}, attempt: 1, isLastAttempt: false, signal: AbortSignal.abort(), progress() {},
+}
+
+// @ts-expect-error: the name has not narrowed the data
+new Worker(emails, { "*": (job) => job.data.userId })
+// @ts-expect-error: an unknown name beside "*"
+new Worker(emails, { welcom() {}, "*"() {} })
+// @ts-expect-error: an unknown outcome
+new Worker(emails, handlers, { onError: (error, job) => job.outcome === "failed" })

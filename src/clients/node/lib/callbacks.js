@@ -1,0 +1,38 @@
+"use strict"
+
+const { AsyncLocalStorage } = require("node:async_hooks")
+
+/** The running calls of onError, for which a shutdown waits. */
+class Callbacks {
+  #running = new Set()
+  #current = new AsyncLocalStorage()
+  #onEnd
+
+  /** @param {() => void} onEnd */
+  constructor(onEnd) {
+    this.#onEnd = onEnd
+  }
+
+  get areRunning() {
+    return this.#running.size > 0
+  }
+
+  /** @param {() => unknown} callback */
+  async run(callback) {
+    this.#running.add(callback)
+    try {
+      await this.#current.run(callback, callback)
+    } finally {
+      this.#running.delete(callback)
+      if (!this.areRunning) this.#current.disable() // up to Node.js 22, it slows every promise
+      this.#onEnd()
+    }
+  }
+
+  /** A callback that awaits stop() must not wait for itself. */
+  forgetCaller() {
+    this.#running.delete(this.#current.getStore())
+  }
+}
+
+module.exports = { Callbacks }

@@ -1,0 +1,38 @@
+"use strict"
+
+const { parseJson } = require("./connection")
+const { jobName } = require("./message")
+
+/** @typedef {Required<import("..").Job>} FailedJob A job as onError gets it. */
+
+/** What a handler sees. It has no receipt handle, so it is safe to log. */
+class Job {
+  #delivery
+
+  /** @param {import("./delivery").Delivery} delivery */
+  constructor(delivery) {
+    const { message, handler, source } = this.#delivery = delivery
+    this.id = message.messageId
+    this.name = jobName(message)
+    this.queue = source.remote.name
+    this.data = parseJson(message.body)
+    this.attributes = message.attributes
+    this.sentAt = message.sentAt
+    this.attempt = message.receiveCount
+    this.isLastAttempt = this.attempt >= handler.attempts
+    /** @param {number} percent */
+    this.progress = (percent) => {
+      const rounded = Math.round(percent)
+      if (!Number.isNaN(rounded)) delivery.progress = Math.min(Math.max(rounded, 0), 100)
+    }
+  }
+
+  get signal() {
+    return this.#delivery.controller.signal
+  }
+}
+
+/** For the log. The sender chooses the name, so its control characters are escaped. @param {import("..").Job} job */
+const labelOf = ({ name, id }) => `job ${JSON.stringify(name).slice(1, -1)} (${id})`
+
+module.exports = { Job, labelOf }

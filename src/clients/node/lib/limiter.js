@@ -1,0 +1,87 @@
+"use strict"
+
+// Limits the concurrent sends, gets and cancels to one server, and retries them.
+// The agent's maxSockets would also hold up polls and heartbeats, and let waiting requests time out.
+
+const { performance } = require("node:perf_hooks")
+const { isUncertain } = require("./errors")
+const { RETRY_MS, retry } = require("./retry")
+const { shared } = require("./shared")
+
+/**
+ * @typedef {object} Call Its fields are read when its first attempt starts.
+ * @property {number} calledAt
+ * @property {boolean} [followsFailure] It has waited for an earlier call that ran out of retries.
+ * @property {(error: unknown) => boolean} [isFinal] Prevents a retry.
+ */
+
+const MAX_REQUESTS = 32
+
+/** @type {Map<string, Limiter>} */
+const limiters = shared("limiters", new Map())
+
+class Limiter {
+  #free = MAX_REQUESTS
+  /** @type {(() => void)[]} The waiting attempts are in two stacks, because shift() is slow in a long array. */
+  #newer = []
+  /** @type {(() => void)[]} */
+  #older = []
+  /** @type {number | undefined} Since when every attempt has had a 5xx or no response. */
+  #failingSince
+  /** @type {unknown} The latest error, once that has lasted for RETRY_MS. */
+  #outage
+
+  /** @template T @param {() => Promise<T>} request @param {Call} call */
+  async run(request, call = { calledAt: performance.now() }) {
+    await this.#acquire()
+    // A wait behind successful requests leaves the whole time for retries.
+    const now = performance.now()
+    const deadline = Math.max(call.calledAt, call.followsFailure ? 0 : this.#failingSince ?? now) + RETRY_MS
+    let attempts = 0
+
+    return retry(async () => {
+      if (attempts++ > 0) await this.#acquire()
+      try {
+        // Waiting calls fail together, instead of each after its own timeout.
+        if (this.#outage && performance.now() >= deadline) throw this.#outage
+        const response = await request()
+        this.#record(undefined)
+        return response
+      } catch (error) {
+        this.#record(error)
+        throw error
+      } finally {
+        this.#release() // before the backoff, or a full queue would hold up the others
+      }
+    }, deadline - now, { isFinal: (error) => call.isFinal?.(error) || (error === this.#outage && performance.now() >= deadline) })
+  }
+
+  /** @param {unknown} error */
+  #record(error) {
+    if (!isUncertain(error)) this.#outage = this.#failingSince = undefined
+    else if (this.#failingSince === undefined) this.#failingSince = performance.now()
+    else if (performance.now() - this.#failingSince >= RETRY_MS) this.#outage = error
+  }
+
+  /** @returns {Promise<void> | void} */
+  #acquire() {
+    if (this.#free === 0) return new Promise((resolve) => this.#newer.push(resolve))
+    this.#free--
+  }
+
+  #release() {
+    if (this.#older.length === 0) this.#older = this.#newer.splice(0).reverse()
+    const next = this.#older.pop()
+    if (next) next()
+    else this.#free++
+  }
+}
+
+/** @param {string} origin */
+function limiterOf(origin) {
+  const limiter = limiters.get(origin) ?? new Limiter()
+  limiters.set(origin, limiter)
+  return limiter
+}
+
+module.exports = { limiterOf }

@@ -1,0 +1,135 @@
+"use strict"
+
+// Combines concurrent sends into batches. The calls of a sequence, which is one queue's job key or FIFO group, keep their order.
+
+const { performance } = require("node:perf_hooks")
+const { failedWith, isTemporary, isUncertain } = require("./errors")
+const { MAX_BATCH, batchBody } = require("./limits")
+const { shared } = require("./shared")
+
+/** @import { SendResult } from ".." */
+/** @import { Sender } from "./sender" */
+/**
+ * @typedef {Promise<boolean>} Ended The end of a call, with whether it ran out of retries.
+ *
+ * @typedef {object} Send
+ * @property {string} json
+ * @property {number} bytes
+ * @property {number} calledAt
+ * @property {Ended} [after] The previous call of its sequence.
+ * @property {(result: SendResult) => void} resolve
+ * @property {(error: unknown) => void} reject
+ */
+
+// By default, nginx writes a larger body to a temporary file.
+const MAX_COMBINED_BYTES = 8000
+
+/** @type {Map<string, Batch>} By the sender's identity: a batch that has not started, and waits for no other call. */
+const openBatches = shared("openBatches", new Map())
+/** @type {Map<string | undefined, { ended: Ended, batch?: Batch }>} The last unfinished call of each sequence. */
+const lastCalls = shared("lastCalls", new Map())
+
+/** One request. Sends can join it until it starts, which is in the next promise job at the earliest. */
+class Batch {
+  followsFailure = false
+
+  #sender
+  #sends
+  #bytes
+  #isOpen = true
+  #mayBeStored = false
+
+  /** @param {Sender} sender @param {Send} first */
+  constructor(sender, first) {
+    this.calledAt = first.calledAt
+    this.#sender = sender
+    this.#sends = [first]
+    this.#bytes = first.bytes
+    this.#run(first.after)
+  }
+
+  /** Returns whether the send fits. @param {Sender} sender @param {Send} send */
+  join(sender, send) {
+    if (!this.#isOpen || sender.identity !== this.#sender.identity) return false
+    if (this.#sends.length === MAX_BATCH || this.#bytes + send.bytes > MAX_COMBINED_BYTES) return false
+    this.calledAt = send.calledAt
+    this.#sends.push(send)
+    this.#bytes += send.bytes
+    return true
+  }
+
+  /** @param {unknown} error */
+  isFinal(error) {
+    this.#mayBeStored ||= isUncertain(error)
+    return this.#mustSplit(error)
+  }
+
+  /**
+   * One job can cause the rejection of all. If an earlier attempt may be stored, separate sends would
+   * duplicate it, but a request with an invalid job was never stored.
+   * @param {unknown} error
+   */
+  #mustSplit(error) {
+    return this.#sends.length > 1 && (failedWith(error, 400) || (!this.#mayBeStored && failedWith(error, 403, 413, "queue_full")))
+  }
+
+  /** @param {Ended} [after] */
+  async #run(after) {
+    if (after) this.followsFailure = await after
+    try {
+      const results = await this.#sender.post(() => this.#encode(), { call: this })
+      this.#sends.forEach(({ resolve }, index) => resolve(results[index]))
+    } catch (error) {
+      this.#close()
+      for (const send of this.#sends) {
+        if (this.#mustSplit(error)) new Batch(this.#sender, send)
+        else send.reject(error)
+      }
+    }
+  }
+
+  #encode() {
+    this.#close()
+    return this.#sends.length > 1 ? batchBody("messages", this.#sends) : this.#sends[0].json
+  }
+
+  #close() {
+    this.#isOpen = false
+    if (openBatches.get(this.#sender.identity) === this) openBatches.delete(this.#sender.identity)
+  }
+}
+
+/** @param {string} sequence @param {Promise<unknown>} result @param {Batch} [batch] */
+function setLastCall(sequence, result, batch) {
+  /** @param {unknown} outcome */
+  const end = (outcome) => {
+    if (lastCalls.get(sequence) === call) lastCalls.delete(sequence)
+    return isTemporary(outcome)
+  }
+  const call = { ended: result.then(end, end), batch }
+  lastCalls.set(sequence, call)
+}
+
+/** @param {Sender} sender @param {string} json @param {string} [sequence] @returns {Promise<SendResult>} */
+function sendInOrder(sender, json, sequence) {
+  const previous = lastCalls.get(sequence)
+  let batch = previous ? previous.batch : openBatches.get(sender.identity)
+  const result = new Promise((resolve, reject) => {
+    const send = { json, bytes: Buffer.byteLength(json), calledAt: performance.now(), after: previous?.ended, resolve, reject }
+    if (batch?.join(sender, send)) return
+    batch = new Batch(sender, send)
+    if (!previous) openBatches.set(sender.identity, batch)
+  })
+  if (sequence) setLastCall(sequence, result, batch)
+  return result
+}
+
+/** @template T @param {string} sequence @param {(call: import("./limiter").Call) => Promise<T>} run */
+function runInOrder(sequence, run) {
+  const calledAt = performance.now()
+  const result = Promise.resolve(lastCalls.get(sequence)?.ended).then((followsFailure) => run({ calledAt, followsFailure }))
+  setLastCall(sequence, result)
+  return result
+}
+
+module.exports = { runInOrder, sendInOrder }

@@ -1,0 +1,58 @@
+"use strict"
+
+// The send requests of a queue. Each is stored once, however often it is retried.
+
+const { createHash, randomUUID } = require("node:crypto")
+const { performance } = require("node:perf_hooks")
+const { MAX_BATCH } = require("./limits")
+
+// After a slower response, a proxy may have repeated the request, and its first copy can still arrive.
+const REUSE_SLOT_MS = 250
+
+/** @type {string[]} The server keeps one idempotency record per slot, instead of one per job. */
+const freeSlots = []
+
+class Sender {
+  #remote
+  #idempotency
+  /** @type {string | undefined} */
+  #identity
+
+  /** @param {import("./remote-queue").RemoteQueue} remote @param {boolean} idempotency */
+  constructor(remote, idempotency) {
+    this.#remote = remote
+    this.#idempotency = idempotency
+  }
+
+  /** Equal for senders whose jobs can share a request. */
+  get identity() {
+    const remote = this.#remote
+    return this.#identity ??= remote.connection.addCredentials(createHash("sha256"))
+      .update(JSON.stringify([remote.url, remote.settings, this.#idempotency])).digest("base64")
+  }
+
+  /**
+   * @param {() => string} encode Called once, when the first attempt starts.
+   * @param {{ call?: import("./limiter").Call, maxMessages?: number }} options
+   * @returns {Promise<import("..").SendResult[]>}
+   */
+  post(encode, { call, maxMessages = MAX_BATCH }) {
+    const path = maxMessages > MAX_BATCH ? `/messages?maxMessages=${maxMessages}` : "/messages"
+    /** @type {string | undefined} */
+    let body
+    /** @type {{ "Idempotency-Key": string, "Idempotency-Slot": string } | undefined} */
+    let headers
+
+    return this.#remote.connection.limiter.run(async () => {
+      // A failed attempt can still arrive too, and must find its record.
+      const reuseUntil = body ? 0 : performance.now() + REUSE_SLOT_MS
+      body ??= encode()
+      if (this.#idempotency) headers ??= { "Idempotency-Key": randomUUID(), "Idempotency-Slot": freeSlots.pop() ?? randomUUID() }
+      const { messages } = await this.#remote.requestOrCreate("POST", path, body, { headers, expects: "messages" })
+      if (headers && performance.now() < reuseUntil) freeSlots.push(headers["Idempotency-Slot"])
+      return messages
+    }, call)
+  }
+}
+
+module.exports = { Sender }

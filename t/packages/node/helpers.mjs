@@ -1,0 +1,52 @@
+// What the tests of this folder share. ../node.t provides their broker.
+
+import { randomUUID } from "node:crypto"
+import { once } from "node:events"
+import http from "node:http"
+import { createRequire } from "node:module"
+import { dirname } from "node:path"
+import { text } from "node:stream/consumers"
+import { setTimeout as sleep } from "node:timers/promises"
+
+export const require = createRequire(import.meta.url)
+export const PACKAGE = require.resolve("ngx-queues")
+export const { JobError, PermanentError, Postpone, Queue, QueuesError, Worker } = require(PACKAGE)
+
+export const newQueue = (connection, settings) => new Queue(randomUUID(), { finishedRetentionSeconds: 600, ...settings }, connection)
+export const loggerTo = (lines) => Object.fromEntries(["info", "warn", "error"].map((level) => [level, (line) => lines.push(line)]))
+export const times = (length, make) => Array.from({ length }, (_, index) => make(index))
+
+export async function until(condition) {
+  while (!await condition()) await sleep(10)
+}
+
+/** Runs a worker until the test ends. */
+export function start(test, worker) {
+  worker.run()
+  test.after(() => worker.stop())
+  return worker
+}
+
+/** Loads the package again, as a bundler can. */
+export function loadCopy() {
+  for (const file of Object.keys(require.cache)) if (file.startsWith(dirname(PACKAGE))) delete require.cache[file]
+  return require(PACKAGE)
+}
+
+/** Returns a proxy's URL. `handle(request, forward)` returns [status, body], or nothing to close the connection. */
+export async function startProxy(handle) {
+  const server = http.createServer(async (request, response) => {
+    const { method, headers, url } = request
+    const body = await text(request)
+    const forward = async () => {
+      const [reply] = await once(http.request(process.env.QUEUES_URL + url, { method, headers }).end(body), "response")
+      return [reply.statusCode, await text(reply)]
+    }
+    const reply = await handle({ headers, url, body }, () => forward().catch(() => {}))
+    if (reply) response.writeHead(reply[0]).end(reply[1])
+    else response.destroy()
+  })
+  await once(server.listen(0, "127.0.0.1").unref(), "listening")
+  server.on("connection", (socket) => socket.unref())
+  return `http://127.0.0.1:${server.address().port}`
+}
