@@ -264,10 +264,12 @@ paths:
       - $ref: '#/components/parameters/queue'
     post:
       operationId: SendMessages
-      summary: Send one message, or up to 10 atomically
+      summary: Send one message, or a batch atomically
       x-permission: queues.messages.send
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
+        - {name: Idempotency-Slot, in: header, description: 'Printable ASCII; needs an Idempotency-Key. A standard queue then remembers only the latest send of this principal and slot.', schema: {type: string, minLength: 1, maxLength: 64}}
+        - {name: maxMessages, in: query, description: 'The limit for messages. Another number is clamped; nginx then logs a warning.', schema: {type: integer, minimum: 10, maximum: 100, default: 10}}
         - {name: delaySeconds, in: query, description: 'For messages without their own delay. Ignored in a FIFO queue, and if it is too long for the retention; nginx then logs a warning.', schema: {type: integer, minimum: 0, maximum: 34560000}}
       requestBody:
         required: true
@@ -1128,7 +1130,7 @@ components:
         - type: object
           required: [messages]
           properties:
-            messages: {type: array, minItems: 1, maxItems: 10, items: {$ref: '#/components/schemas/NewMessage'}}
+            messages: {type: array, minItems: 1, maxItems: 100, description: More than 10 need the query parameter maxMessages, items: {$ref: '#/components/schemas/NewMessage'}}
 
     ImportRequest:
       type: object

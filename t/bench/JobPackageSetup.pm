@@ -1,14 +1,12 @@
 package JobPackageSetup;
 
 # A JobSetup whose worker has its own process, so that its CPU can be measured
-# alone. run() also returns "worker", in µs, and that worker's "requests".
+# alone. run() also returns "worker", in µs, and the HTTP "requests".
 
 use strict;
 use warnings;
 
 use parent 'JobSetup';
-
-use POSIX 'ceil';
 
 use NgxQueues::Process 'children';
 
@@ -48,7 +46,6 @@ sub program {
 sub start_clients {
     my ($self, %settings) = @_;
 
-    $self->{batch} = $settings{batch};
     @$self{qw/pid to from/} = $self->start_client('jobs', %settings, consumers => 0);
     @$self{qw/worker to_worker from_worker/} =
         $self->start_client('jobs', %settings, producers => 0);
@@ -59,7 +56,6 @@ sub start_clients {
 sub wait_for_jobs {
     my ($self, $jobs) = @_;
 
-    $self->{other_requests} += ceil($jobs / $self->{batch});
     $jobs -= $self->read_from($self->{from_worker}) =~ tr/\0// while $jobs > 0;
 
     return $self->SUPER::wait_for_jobs;
@@ -82,7 +78,7 @@ sub counters {
     if (my $nginx = $self->{nginx}) {
         my ($requests) = $nginx->client->get('/status')->{body} =~ /^ \d+ \d+ (\d+)/m;
 
-        $counters->{requests} = $requests - ++$self->{other_requests};
+        $counters->{requests} = $requests - ++$self->{status_requests};
     }
 
     return $counters;

@@ -12,28 +12,38 @@ use Figures;
 use JobPackageSetup;
 use Jobs;
 
-my $UNEVEN = { title => 'Handlers of 1 to 40 ms', uneven => 1 };
+my %LOADS = (
+    single     => { title => 'Ten concurrent senders' },
+    sequential => { title => 'One sequential sender, concurrency 1', producers => 1, consumers => 1 },
+    one        => { title => 'One sequential sender' },
+    bulk       => { title => '`sendMany`', batch => 10 },
+    hundreds   => { title => '`sendMany` with `batchSize: 100`', batch => 10, batchSize => 100 },
+    results    => { title => 'Kept results', results => 1 },
+    uneven     => { title => 'Handlers of 1 to 40 ms', uneven => 1 },
+    idle       => { title => '30 idle queues, per queue and minute', idleQueues => 30 },
+);
 
-# The targets are the worker's requests per job for each load, and the mean CPU
-# ratios of the loads with empty handlers.
+# The targets are for the ratio of all CPU, and for the requests per job.
 
 my %NODE = (
     title => 'Node.js', setup => 'node-1', peer => 'BullMQ',
     version => \&JobSetup::bullmq_version,
-    loads => [qw/single bulk delay retry steady uneven/],
-    targets => { single => 1.1, bulk => 0.11, delay => 0.11, retry => 0.35,
-                 steady => 1.1, uneven => 1, worker => 0.6, all => 1.1 },
+    loads => [qw/single delay retry results bulk hundreds steady uneven sequential idle/],
+    all => { single => 0.5, delay => 0.5, hundreds => 0.5, retry => 0.7 },
+    requests => { single => 0.36, delay => 0.36, retry => 0.6, bulk => 0.21, hundreds => 0.13,
+                  steady => 2.1, uneven => 1.25, idle => 9 },
 );
 my %PYTHON = (
     title => 'Python', setup => 'python-1', peer => 'Celery',
     version => \&JobPackageSetup::celery_version,
-    loads => [qw/single steady uneven/],
+    loads => [qw/one steady uneven/],
+    all => { map { $_ => 0.75 } qw/one steady uneven/ },
 );
 
 my @tables;
 
 sub parts {
-    return (packagenode => sub { compare(%NODE) },
+    return (packagenode => sub { compare(%NODE) }, packagememory => \&memory,
             packagepython => sub { compare(%PYTHON) });
 }
 
@@ -46,7 +56,7 @@ sub summary {
 sub workload {
     my ($load) = @_;
 
-    return $load eq 'uneven' ? $UNEVEN : Jobs::workload($load);
+    return $LOADS{$load} // Jobs::workload($load);
 }
 
 sub target_row {
@@ -56,10 +66,48 @@ sub target_row {
                                    $target ? ($value <= $target, "<= $target") : ()]]);
 }
 
+# Polls reach their idle length within the first round, which does not count.
+
+sub idle_rounds {
+    my ($class, $names, %workload) = @_;
+
+    my @setups = map { $class->new($_, %workload) } @$names;
+    my $seconds = 10;
+    my %runs;
+
+    for my $round (0 .. Jobs::round_count()) {
+        my @before = map { $_->counters } @setups;
+
+        sleep $seconds;
+
+        for my $setup ($round ? @setups : ()) {
+            my ($before, $after) = (shift @before, $setup->counters);
+
+            push @{ $runs{ $setup->{name} } }, { map {
+                $_ => ($after->{$_} - $before->{$_}) * 60 / $seconds / $workload{idleQueues}
+            } keys %$after };
+        }
+    }
+
+    return %runs;
+}
+
+sub memory {
+    my @bytes = map { Jobs::waiting_jobs($_)->{bytes} } qw/node-1 bullmq/;
+
+    target_row('Node.js, Redis bytes per waiting job ÷ BullMQ', $bytes[0] / $bytes[1]);
+    push @tables, ['Memory', ['', 'The Node.js package', 'BullMQ', 'Ratio'],
+        ['Redis bytes per waiting job', (map { sprintf '%.0f', $_ } @bytes),
+         sprintf '%.2f', $bytes[0] / $bytes[1]]];
+
+    return;
+}
+
 sub measure {
     my ($load, @setups) = @_;
 
-    my %runs = Jobs::run_rounds('JobPackageSetup', \@setups, %{ workload($load) });
+    my $rounds = $load eq 'idle' ? \&idle_rounds : \&Jobs::run_rounds;
+    my %runs = $rounds->('JobPackageSetup', \@setups, %{ workload($load) });
     my ($ours, $theirs) = @runs{@setups};
     my %result = (requests => median(map { $_->{requests} } @$ours),
                   micros => median(map { $_->{worker} } @$ours));
@@ -74,33 +122,22 @@ sub measure {
 sub compare {
     my %package = @_;
 
-    my ($title, $peer, $loads, $targets) = @package{qw/title peer loads targets/};
-    my %results = map { $_ => measure($_, $package{setup}, lc $peer) } @$loads;
-    my @empty = grep { $_ ne 'uneven' } @$loads;
+    my ($title, $peer) = @package{qw/title peer/};
+    my $pattern = $ENV{BENCH_LOADS} || '.';
     my @rows;
 
-    target_row("$title, requests per job: " . workload($_)->{title},
-           $results{$_}{requests}, $targets->{$_}) for @$loads;
+    for my $load (grep { /$pattern/ } @{ $package{loads} }) {
+        my $result = measure($load, $package{setup}, lc $peer);
+        my $name = workload($load)->{title};
 
-    for my $line (["Worker CPU ÷ $peer", 'worker', '%.2f'],
-                  ["Redis CPU ÷ $peer", 'redis', '%.2f'],
-                  ["All CPU ÷ $peer", 'all', '%.2f'],
-                  ['Worker µs', 'micros', '%.0f'],
-                  ["The worker's requests", 'requests', '%.2f'])
-    {
-        my ($label, $figure, $format) = @$line;
-        my @values = map { $_->{$figure} } @results{@empty};
-        my $mean = Jobs::geometric_mean(@values);
-
-        push @rows, [$label, map { sprintf $format, $_ }
-                                 @values, $mean, $results{uneven}{$figure}];
-        target_row("$title, $label, geometric mean", $mean, $targets->{$figure})
-            if $targets->{$figure};
+        target_row("$title, all CPU ÷ $peer: $name", $result->{all}, $package{all}{$load});
+        target_row("$title, requests: $name", $result->{requests}, $package{requests}{$load});
+        push @rows, [$name, (map { sprintf '%.2f', $_ } @$result{qw/all worker redis/}),
+                     sprintf('%.0f', $result->{micros}), sprintf '%.2f', $result->{requests}];
     }
 
     push @tables, ["Per job, the $title package beside $peer " . $package{version}->(),
-        ['', (map { workload($_)->{title} } @empty), 'Geometric mean', $UNEVEN->{title}],
-        @rows];
+        ['', (map { "$_ CPU ÷ $peer" } qw/All Worker Redis/), 'Worker µs', 'HTTP requests'], @rows];
 
     return;
 }

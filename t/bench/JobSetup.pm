@@ -109,7 +109,7 @@ sub start_nginx {
     my $nginx = $self->{nginx} = NgxQueues::Server->new(
         redis => $self->{redis}, workers => $workers, log_level => 'warn',
         http => 'queues_push off;',
-        server => "listen $address reuseport; access_log off;"
+        server => "listen $address reuseport; access_log off; client_body_buffer_size 512k;"
                   . 'location = /status { stub_status; }');
 
     for my $queue ({ name => 'orders-dead' }, {

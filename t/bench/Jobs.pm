@@ -14,7 +14,7 @@ use Figures;
 use JobSetup;
 
 my @WORKLOADS = (
-    jobssingle => { title => 'One at a time' },
+    jobssingle => { title => 'Ten concurrent senders' },
     jobsbulk   => { title => 'In bulk', batch => 10 },
     jobsdelay  => { title => 'Delayed', delay => 1 },
     jobsretry  => { title => 'Fails once', failOnce => 1, backoff => 1 },
@@ -108,13 +108,19 @@ sub measure {
 
 # The first fill brings BullMQ's event stream to its maximum length.
 
+sub waiting_jobs {
+    my ($name) = @_;
+
+    my $setup = JobSetup->new($name, consumers => 0, batch => 10);
+
+    $setup->run(6000);
+
+    return $setup->run(10 * jobs());
+}
+
 sub memory {
     for my $name (selected(qw/bullmq minimal-1/)) {
-        my $setup = JobSetup->new($name, consumers => 0, batch => 10);
-
-        $setup->run(6000);
-
-        my $result = $results{jobsmemory}{$name} = $setup->run(10 * jobs());
+        my $result = $results{jobsmemory}{$name} = waiting_jobs($name);
 
         row("Waiting job, $name",
             values => [[sprintf '%.0f bytes in Redis', $result->{bytes}]]);
@@ -229,7 +235,7 @@ sub memory_and_delay_table {
     my @rows;
 
     for my $line (
-        ['Redis bytes per waiting job', qw/jobsmemory minimal-1 bytes %.0f/],
+        ['Redis bytes per waiting job, over plain HTTP', qw/jobsmemory minimal-1 bytes %.0f/],
         map { ['Median ms from send to handler, ' . workers_of($_),
                'jobssteady', $_, 'delay', '%.2f'] } qw/minimal-1 minimal-8/)
     {

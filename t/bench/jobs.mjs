@@ -20,13 +20,14 @@ import * as ngxQueues from "../../src/clients/node/index.js"
  */
 
 const queueName = process.argv[2]
-const { client, packages, socket, bytes, producers, consumers, batch, delay, backoff, failOnce, uneven } =
+const { client, packages, socket, bytes, producers, consumers, batch, batchSize, delay, backoff, failOnce, uneven, results, idleQueues } =
   JSON.parse(process.argv[3])
 const { QUEUES_URL, QUEUES_KEY } = process.env
 const QUEUE = `/v1/organizations/o/projects/p/queues/${queueName}`
 
-// ngx_queues accepts 10 jobs per request. BullMQ has no such limit.
-const jobsPerSend = client === "bullmq" && batch > 1 ? 100 : batch
+// By default, ngx_queues accepts 10 jobs per request. BullMQ has no such limit.
+const jobsPerSend = client === "bullmq" && batch > 1 ? 100 : batchSize ?? batch
+const servedNames = idleQueues ? Array.from({ length: idleQueues }, (_, index) => queueName + index) : [queueName]
 
 const now = () => performance.now().toFixed(3).padStart(12, "0")
 const text = "x".repeat(bytes - JSON.stringify({ sentAt: now(), text: "" }).length)
@@ -38,6 +39,7 @@ let started = 0
 function handle(job, attempt) {
   if (failOnce && attempt === 1) throw new Error("the first attempt fails")
   if (round.delays.push(performance.now() - Number(job.sentAt)) === round.count) round.finish()
+  if (results) return { done: true }
 }
 
 /** Waits for each of 1 to 40 ms equally often, in a scattered order. @type {typeof handle} */
@@ -122,14 +124,15 @@ const clients = {
   },
 
   node() {
-    const queue = new ngxQueues.Queue(queueName, {}, { project: "o/p" })
+    const open = (name) => new ngxQueues.Queue(name, results ? { finishedRetentionSeconds: 3600 } : {}, { project: "o/p" })
+    const queue = open(queueName)
     const job = { run: async ({ data, attempt }) => libraryHandler(data, attempt), attempts: 3, delaysSeconds: [backoff] }
 
     // BullMQ does not log failures either.
-    if (consumers > 0) new ngxQueues.Worker(queue, { job }, { concurrency: consumers * batch, onError() {} }).run()
+    if (consumers > 0) new ngxQueues.Worker(servedNames.map(open), { job }, { concurrency: consumers * batch, onError() {} }).run()
 
     return (jobs) => batch > 1
-      ? queue.sendMany(jobs.map((data) => ({ name: "job", data })))
+      ? queue.sendMany(jobs.map((data) => ({ name: "job", data })), { batchSize })
       : queue.send("job", jobs[0], { delaySeconds: delay })
   },
 
@@ -137,12 +140,12 @@ const clients = {
     const { Queue, Worker } = createRequire(`${packages}/`)("bullmq")
     const connection = { path: socket }
     const queue = new Queue(queueName, { connection, defaultJobOptions: {
-      attempts: 3, backoff: { type: "exponential", delay: backoff * 1000 }, removeOnComplete: true,
+      attempts: 3, backoff: { type: "exponential", delay: backoff * 1000 }, removeOnComplete: results ? { age: 3600 } : true,
       ...(delay && { delay: delay * 1000 }),
     } })
 
-    if (consumers > 0) {
-      new Worker(queueName, async (job) => libraryHandler(job.data, job.attemptsMade + 1),
+    for (const name of consumers > 0 ? servedNames : []) {
+      new Worker(name, async (job) => libraryHandler(job.data, job.attemptsMade + 1),
         { connection, concurrency: consumers * batch })
     }
 

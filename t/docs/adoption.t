@@ -11,6 +11,7 @@ use Test::More;
 use Time::Piece ();
 
 use NgxQueues::Docs 'block';
+use NgxQueues::Npm 'npm_install';
 use NgxQueues::Process qw/spawn reap free_port slurp spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
@@ -24,7 +25,9 @@ my $commands = 0;
 
 delete @ENV{ grep { /^AWS_|_proxy$/i } keys %ENV };
 symlink "$top/src", "$dir/src" or die "symlink: $!\n";
-symlink "$top/build/client/node_modules", "$dir/node_modules" or die "symlink: $!\n";
+mkdir "$dir/node_modules";
+symlink "$top/build/client/node_modules/bullmq", "$dir/node_modules/bullmq" or die "symlink: $!\n";
+symlink "$top/src/clients/node", "$dir/node_modules/ngx-queues" or die "symlink: $!\n";
 
 spurt("$dir/$_.sqs", "$_ $secret $_ * *\n", 0600) for qw/aws queues/;
 spurt("$dir/credentials", join '', map {
@@ -46,6 +49,7 @@ sub sh {
         AWS_SHARED_CREDENTIALS_FILE => "$dir/credentials", AWS_DEFAULT_REGION => 'eu-west-1',
         AWS_EC2_METADATA_DISABLED => 'true', REDIS_URL => 'redis://' . $redis->address,
         QUEUES_KEY => $server->key, P => $server->url . '/v1/organizations/o/projects/p',
+        QUEUES_URL => $server->url, QUEUES_PROJECT => 'o/p',
         NGINX_BINARY => $ENV{TEST_NGINX_BINARY} || '/usr/sbin/nginx',
         MODULE => $ENV{NGX_QUEUES_MODULE} // '', REDIS => 'standalone', LISTEN => '127.0.0.1',
     } }, 'bash', '-c', "cd $dir\n$script");
@@ -143,6 +147,46 @@ END
     like(sh('lists the rest', sprintf $node,
             'console.log((await queue.getJobs()).map((job) => job.name).sort().join())'),
          qr/^Remind,a,b,nightly$/m, 'it stays, as do the flow and the scheduler');
+
+    sh('adds a job with an id', sprintf $node, 'await queue.add("Remind", {}, { jobId: "user-7", attempts: 4 })');
+    sh('moves jobs to a queue that the package creates', 'node move.mjs emails emails');
+
+    my $created = NgxQueues::Queue->existing($server, 'o/p', 'emails');
+
+    is($created->counts, '1 0 1', 'which takes both');
+    is($created->get('/messages?key=user-7')->{json}{messages}[0]{attributes}{'job.attempts'}, 4,
+       'with their keys and attempts');
+};
+
+subtest NestJS => sub {
+    symlink npm_install('t/client/nestjs') . '/node_modules/@nestjs', "$dir/node_modules/\@nestjs";
+    spurt("$dir/bullmq.cjs", slurp("$top/docs/examples/bullmq.cjs"));
+    spurt("$dir/nest.mjs", block($page, qr/queueClass/) . <<'END');
+import { BullModule, Processor, WorkerHost, getQueueToken } from "@nestjs/bullmq"
+import { Module } from "@nestjs/common"
+import { NestFactory } from "@nestjs/core"
+
+class Mail extends WorkerHost {
+  process(job) {
+    if (job.attemptsMade === 0) throw new Error("busy")
+    app.close().then(() => console.log("ran", job.name))
+  }
+}
+class App {}
+
+Processor("mail")(Mail)
+Module({ providers: [Mail], imports: [
+  BullModule.forRoot({ connection: { url: process.env.REDIS_URL }, defaultJobOptions: { attempts: 2 } }),
+  BullModule.registerQueue({ name: "mail" }),
+] })(App)
+
+const app = await NestFactory.createApplicationContext(App)
+await app.get(getQueueToken("mail")).add("welcome", {})
+END
+
+    like(sh('the application runs and exits', 'node nest.mjs'), qr/^ran welcome$/m, 'after a retry');
+    is(NgxQueues::Queue->existing($server, 'o/p', 'mail')->get->{json}{totals}{acknowledged}, 1,
+       'the job went through the broker');
 };
 
 $_->finish for $aws, $server;
