@@ -7,6 +7,7 @@ use warnings;
 
 use IO::Select;
 use Test::More;
+use Time::HiRes 'time';
 
 use NgxQueues::Packages qw/relay_locations scenario/;
 use NgxQueues::Server;
@@ -70,9 +71,11 @@ scenario $server, 'a stop during a poll', sub {
     $relay->reject($relay->take('GET'), 403);
 
     my $poll = $relay->take;
+    my $stopped_at = time;
 
     $app->call('stop');
     ok(IO::Select->new($poll->{socket})->can_read(scaled(30)), 'half-closes it');
+    cmp_ok(time - $stopped_at, '>', 0.15, 'but not immediately');
     $relay->pass($poll);
     $relay->pass($relay->take);
     $app->await('stopped');

@@ -25,8 +25,8 @@ describe("concurrently", { concurrency: true }, () => {
     const [[job, value], added] = await Promise.all([once(worker, "completed"), queue.add("mail", { to: 1 }, { jobId: "zoë" })])
 
     assert.deepEqual(events, ["active 0", "failed 1 busy busy", "active 1", "failed 2 busy busy", "active 2"])
-    assert.deepEqual([added.id, job.id, job.name, job.data, job.queueName, job.opts, value],
-      ["zoë", "zoë", "mail", { to: 1 }, queue.name, { attempts: 3 }, 7])
+    assert.deepEqual([added.id, job.id, job.name, job.data, job.queueName, job.opts, job.attemptsMade, job.returnvalue, value],
+      ["zoë", "zoë", "mail", { to: 1 }, queue.name, { attempts: 3 }, 3, 7, 7])
     assert.ok(Math.abs(job.timestamp - Date.now()) < 600_000)
   })
 
@@ -46,6 +46,8 @@ describe("concurrently", { concurrency: true }, () => {
       await stored.request("POST", "/messages/receive", {})
       await queue.add("a", 2, opts)
       assert.equal((await stored.request("GET")).totals.sent, 1)
+      await queue.add("a", 3, opts.jobId ? { deduplication: { id: "one" } } : { jobId: "one" })
+      assert.equal((await stored.request("GET")).totals.sent, 2)
     })
   }
 
@@ -87,11 +89,12 @@ describe("concurrently", { concurrency: true }, () => {
 
   it("jobs run concurrently, and report their progress", async (test) => {
     let isDone
-    const { queue, stored } = setUp(test, (job) => job.updateProgress(job.data).then(() => until(() => isDone)), {},
+    const { queue, worker, stored } = setUp(test, (job) => job.updateProgress(job.data).then(() => until(() => isDone)), {},
       { concurrency: 2, lockDuration: 4500 })
     for (const { id, data } of await queue.addBulk([{ name: "a", data: 10 }, { name: "b", data: 20 }])) {
       await until(async () => (await stored.get(id)).progress === data)
     }
+    await worker.close(true)
     isDone = true
   })
 })

@@ -87,19 +87,24 @@ describe("concurrently", { concurrency: true }, () => {
   })
 
   it("but not beyond shutdownSeconds", async (test) => {
-    const queue = newQueue()
+    const lines = []
+    const queue = newQueue({ logger: loggerTo(lines) })
     let isCalled
     await queue.send("unknown")
     const worker = start(test, new Worker(queue, {}, { onError: () => new Promise(() => { isCalled = true }), shutdownSeconds: 0.5 }))
     await until(() => isCalled)
     await worker.stop()
+    await until(() => /onError outlasted/.test(lines.join()))
   })
 
-  it("onError can await stop()", async () => {
+  it("onError can await stop(), and run() still waits for it", async () => {
     const queue = newQueue()
     await queue.sendMany(times(2, () => ({ name: "unknown" })))
-    const worker = new Worker(queue, {}, { onError: () => sleep(1).then(() => worker.stop()), concurrency: 2, shutdownSeconds: 600 })
+    let ended = 0
+    const onError = () => sleep(1).then(() => worker.stop()).then(() => sleep(10)).then(() => ended++)
+    const worker = new Worker(queue, {}, { onError, concurrency: 2, shutdownSeconds: 600 })
     await worker.run()
+    assert.equal(ended, 2)
   })
 
   for (const [method, kind] of [["run", "standard"], ["run", "fifo"], ["drain", "standard"]]) {

@@ -127,7 +127,12 @@ it("if the server is silent, waiting calls fail together, and later ones try aga
     for (const reject of open.splice(0)) reject(new QueuesError("", { code: "connection_failed" }))
   }
   assert.ok((await errors).every(({ code }) => code === "connection_failed"))
-  assert.equal(await limiter.run(async () => 1), 1)
+  assert.match((await errors)[999].message, /was not sent/)
+
+  advance(1)
+  const later = limiter.run(async () => 1)
+  advance(10) // a blocked event loop
+  assert.equal(await later, 1)
 })
 
 it("the calls of one key do not each wait for a full queue", async (test) => {
@@ -137,7 +142,7 @@ it("the calls of one key do not each wait for a full queue", async (test) => {
     return FULL
   })
   const advance = stopClock(test)
-  const errors = await settle(times(5, () => queue.send("a", "x".repeat(5000), { key: "k" })))
+  const errors = await settle(times(5, () => Promise.all([queue.send("a", 1, { key: "k" }), queue.cancel({ key: "k" })])))
   assert.deepEqual(errors.map(({ code }) => code), times(5, () => "queue_full"))
   assert.equal(attempts, 10)
 })

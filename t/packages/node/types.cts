@@ -1,6 +1,6 @@
 // t/docs/node.t compiles this file. tsc fails if an expected error is missing.
 
-import { type Handlers, type Job, Queue, Worker } from "ngx-queues"
+import { type Handler, type Handlers, type Job, Queue, Worker } from "ngx-queues"
 
 interface Emails { welcome: { userId: number }, digest: null }
 
@@ -42,11 +42,14 @@ emails.result("id", { signal: AbortSignal.timeout(1000) })
 new Worker(untyped, { "*": (job) => job.data.field + job.queue.length + Date.parse(job.sentAt) })
 new Worker(emails, { "*": (job) => job.name === "welcome" && job.data.userId.toFixed() })
 new Worker([emails, videos], { encode: (job) => job.data.trim(), "*": { run: (job) => job.name.length, attempts: 3 } })
-new Worker(emails, { ...handlers, "*"(job: Job) {} }, { onError: (error, job) => job.outcome.length })
+new Worker(emails, { ...handlers, "*"(job: Job) {} }, { onError: (error, job) => job.outcome === "retrying" })
 
 const jobOfATest: Job<null> = {
   id: "1", name: "digest", data: null, attributes: {}, attempt: 1, isLastAttempt: false, signal: AbortSignal.abort(), progress() {},
 }
+const callHandler = (handler: Handler) => typeof handler === "function" && handler(jobOfATest)
+const untypedHandlers: Handlers = {}
+new Worker(untyped, untypedHandlers)
 
 // @ts-expect-error: the name has not narrowed the data
 new Worker(emails, { "*": (job) => job.data.userId })

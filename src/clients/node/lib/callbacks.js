@@ -5,6 +5,8 @@ const { AsyncLocalStorage } = require("node:async_hooks")
 /** The running calls of onError, for which a shutdown waits. */
 class Callbacks {
   #running = new Set()
+  /** Those that have not called stop(). The others may be waiting for it. */
+  #delayingStop = new Set()
   #current = new AsyncLocalStorage()
   #onEnd
 
@@ -17,21 +19,26 @@ class Callbacks {
     return this.#running.size > 0
   }
 
+  get delayStop() {
+    return this.#delayingStop.size > 0
+  }
+
   /** @param {() => unknown} callback */
   async run(callback) {
     this.#running.add(callback)
+    this.#delayingStop.add(callback)
     try {
       await this.#current.run(callback, callback)
     } finally {
       this.#running.delete(callback)
+      this.#delayingStop.delete(callback)
       if (!this.areRunning) this.#current.disable() // up to Node.js 22, it slows every promise
       this.#onEnd()
     }
   }
 
-  /** A callback that awaits stop() must not wait for itself. */
-  forgetCaller() {
-    this.#running.delete(this.#current.getStore())
+  exemptCaller() {
+    this.#delayingStop.delete(this.#current.getStore())
   }
 }
 

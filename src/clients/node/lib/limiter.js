@@ -4,7 +4,7 @@
 // The agent's maxSockets would also hold up polls and heartbeats, and let waiting requests time out.
 
 const { performance } = require("node:perf_hooks")
-const { isUncertain } = require("./errors")
+const { QueuesError, isUncertain } = require("./errors")
 const { RETRY_MS, retry } = require("./retry")
 const { shared } = require("./shared")
 
@@ -28,7 +28,7 @@ class Limiter {
   #older = []
   /** @type {number | undefined} Since when every attempt has had a 5xx or no response. */
   #failingSince
-  /** @type {unknown} The latest error, once that has lasted for RETRY_MS. */
+  /** @type {{ error: QueuesError, seenAt: number } | undefined} The latest error, once that has lasted for RETRY_MS. */
   #outage
 
   /** @template T @param {() => Promise<T>} request @param {Call} call */
@@ -38,29 +38,36 @@ class Limiter {
     const now = performance.now()
     const deadline = Math.max(call.calledAt, call.followsFailure ? 0 : this.#failingSince ?? now) + RETRY_MS
     let attempts = 0
+    // Waiting calls fail together, instead of each after its own timeout.
+    const sharedError = () => this.#outage && this.#outage.seenAt >= call.calledAt && performance.now() >= deadline && this.#outage.error
 
     return retry(async () => {
       if (attempts++ > 0) await this.#acquire()
       try {
-        // Waiting calls fail together, instead of each after its own timeout.
-        if (this.#outage && performance.now() >= deadline) throw this.#outage
-        const response = await request()
-        this.#record(undefined)
-        return response
-      } catch (error) {
-        this.#record(error)
-        throw error
+        const error = sharedError()
+        if (error) {
+          const state = attempts > 1 ? "repeated" : "sent"
+          throw new QueuesError(`the request was not ${state}, because others keep failing: ${error.message}`, error)
+        }
+        return await request().then(this.#succeeded, this.#failed)
       } finally {
         this.#release() // before the backoff, or a full queue would hold up the others
       }
-    }, deadline - now, { isFinal: (error) => call.isFinal?.(error) || (error === this.#outage && performance.now() >= deadline) })
+    }, deadline - now, { isFinal: (error) => call.isFinal?.(error) || Boolean(sharedError()) })
   }
 
-  /** @param {unknown} error */
-  #record(error) {
-    if (!isUncertain(error)) this.#outage = this.#failingSince = undefined
-    else if (this.#failingSince === undefined) this.#failingSince = performance.now()
-    else if (performance.now() - this.#failingSince >= RETRY_MS) this.#outage = error
+  /** @template T @param {T} response */
+  #succeeded = (response) => {
+    this.#outage = this.#failingSince = undefined
+    return response
+  }
+
+  /** @param {QueuesError} error */
+  #failed = (error) => {
+    const now = performance.now()
+    this.#failingSince = isUncertain(error) ? this.#failingSince ?? now : undefined
+    this.#outage = now - (this.#failingSince ?? now) >= RETRY_MS ? { error, seenAt: now } : undefined
+    throw error
   }
 
   /** @returns {Promise<void> | void} */

@@ -99,15 +99,10 @@ class Batch {
   }
 }
 
-/** @param {string} sequence @param {Promise<unknown>} result @param {Batch} [batch] */
-function setLastCall(sequence, result, batch) {
-  /** @param {unknown} outcome */
-  const end = (outcome) => {
-    if (lastCalls.get(sequence) === call) lastCalls.delete(sequence)
-    return isTemporary(outcome)
-  }
-  const call = { ended: result.then(end, end), batch }
-  lastCalls.set(sequence, call)
+/** @param {string} sequence @param {Ended} ended @param {Batch} [batch] */
+function setLastCall(sequence, ended, batch) {
+  lastCalls.set(sequence, { ended, batch })
+  ended.then(() => lastCalls.get(sequence)?.ended === ended && lastCalls.delete(sequence))
 }
 
 /** @param {Sender} sender @param {string} json @param {string} [sequence] @returns {Promise<SendResult>} */
@@ -120,15 +115,17 @@ function sendInOrder(sender, json, sequence) {
     batch = new Batch(sender, send)
     if (!previous) openBatches.set(sender.identity, batch)
   })
-  if (sequence) setLastCall(sequence, result, batch)
+  if (sequence) setLastCall(sequence, result.then(() => false, isTemporary), batch)
   return result
 }
 
 /** @template T @param {string} sequence @param {(call: import("./limiter").Call) => Promise<T>} run */
 function runInOrder(sequence, run) {
   const calledAt = performance.now()
-  const result = Promise.resolve(lastCalls.get(sequence)?.ended).then((followsFailure) => run({ calledAt, followsFailure }))
-  setLastCall(sequence, result)
+  const previous = lastCalls.get(sequence)?.ended ?? Promise.resolve(false)
+  const result = previous.then((followsFailure) => run({ calledAt, followsFailure }))
+  // A cancel succeeds in a full queue, so it passes on the previous failure.
+  setLastCall(sequence, result.then(() => previous, isTemporary))
   return result
 }
 

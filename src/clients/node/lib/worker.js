@@ -104,7 +104,7 @@ class Worker {
       onError,
     })
     this.#active = { loop, finished: loop[mode]().finally(() => { this.#active = undefined }) }
-    await this.#active.finished
+    await this.#active.finished.finally(() => loop.close())
   }
 
   /** @param {Error} error @param {FailedJob} job */
