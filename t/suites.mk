@@ -53,7 +53,7 @@ LONG_TESTS := $(call tests, \
     cli/retries cli/triage \
     config/rate_limit \
     dashboard/dashboard \
-    docs/node docs/run_topologies \
+    docs/django docs/node docs/run_topologies \
     engine/lib/memory_shares engine/log/list engine/log/moves engine/log/planted \
     engine/log/pop engine/pubsub/history engine/pubsub/planted \
     engine/pubsub/seek engine/push/delivery engine/push/history engine/push/push \
@@ -68,7 +68,7 @@ LONG_TESTS := $(call tests, \
     fuzz/fuzz \
     gates/failover gates/redis \
     http/request_encoding \
-    packages/faults \
+    packages/faults packages/python_versions \
     pubsub/damage pubsub/errors pubsub/mask_subfields pubsub/memory \
     pubsub/oidc_config pubsub/php_requests pubsub/pull pubsub/push_oidc \
     pubsub/push_switch pubsub/subscriptions \

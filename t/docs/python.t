@@ -44,5 +44,9 @@ like($output, qr/^\Q$_->{text}\E/m, "line $_->{line} shows their output")
     for grep { $_->{kind} eq 'text' } @blocks;
 like($output, qr/PermanentError: the address no longer exists/, 'the failing handler runs');
 
+script_ok('mypy accepts correct calls, and rejects the others', $home,
+    "cd shop; cp $NgxQueues::Process::top/t/packages/python/typed.py .\n"
+    . 'mypy --strict --enable-incomplete-feature=Unpack --python-executable=.venv/bin/python typed.py');
+
 $server->finish;
 done_testing;

@@ -2,6 +2,7 @@
 
 import asyncio
 import ctypes
+import logging
 import multiprocessing
 import os
 import signal
@@ -13,7 +14,10 @@ from pathlib import Path
 from ngx_queues import Queue, Worker
 
 queue = Queue("q", finished_retention_seconds=600)
-worker = Worker(queue, concurrency=2, visibility_timeout_seconds=3)
+worker = Worker(queue, concurrency=2, visibility_timeout_seconds=3,
+                shutdown_seconds=600)
+logging.getLogger("own").addHandler(logging.StreamHandler())
+logging.getLogger("own").propagate = False
 
 
 def handler(function):
@@ -54,6 +58,14 @@ async def count_in_loop(job):
     return loop.jobs
 
 
+@worker.task
+def write_logs(text):
+    logging.getLogger("own").warning("own %s", text)
+    logging.getLogger("audit").debug("audit %s", text, extra={"by": sys.stdin})
+    logging.debug("hidden %s", text)
+    logging.info("root %s", text, exc_info=TwoArguments("x" * 300_000, "end"))
+
+
 @handler
 def pool(job):
     with multiprocessing.get_context("fork").Pool(2) as processes:
@@ -85,6 +97,11 @@ def unpicklable(job):
 
 if __name__ == "__main__":
     multiprocessing.set_start_method(sys.argv[1])
+    logging.basicConfig(level=logging.INFO, format="main: %(message)s")
+    audit = logging.getLogger("audit")
+    audit.setLevel(logging.DEBUG)
+    audit.addHandler(logging.StreamHandler())
+    audit.handlers[0].setFormatter(logging.Formatter("%(by).4s %(message)s"))
     queue.configure()  # opens a connection that no child may inherit
     worker.run()
 elif os.environ.get("FAIL_IMPORT"):

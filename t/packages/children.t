@@ -83,6 +83,12 @@ for my $method (qw/fork forkserver spawn/) {
              "the log has the child's stack and cause");
         is(result('pid'), $child, 'the child is reused');
 
+        result(write_logs => { text => '100%s' });
+        ok(wait_for(sub { slurp($log) =~ /^\S*TwoArguments: x+ end$/m }), "a child's log has its exception");
+        is(join(', ', slurp($log) =~ /^(.*) 100%s$/mg), 'own, <_io audit, main: audit, main: root',
+           "each record appears once per handler, with the parent's levels and formats");
+        like(slurp($log), qr/^main: Started a worker for q with concurrency 2$/m, 'the start is logged');
+
         like(failure('crash'), qr/killed by SIGKILL/, 'a crash names its signal');
 
         my ($id, @pids) = start_job('hold_gil');
@@ -101,7 +107,7 @@ for my $method (qw/fork forkserver spawn/) {
         push @pids, result('pid');
         stop($parent, 'KILL', 20);
         ok(have_ended(@pids), 'busy and idle children end with a killed parent');
-    } or diag(slurp($log));
+    } or diag(slurp($log) =~ s/x{100,}//r);
 }
 
 for my $method (qw/fork forkserver/) {
@@ -119,6 +125,20 @@ for my $method (qw/fork forkserver/) {
     send_job(unknown => 'expire') for 1, 2;
     like(wait_for(sub { (slurp($log) =~ /^on_error: (.*)\n/mg)[1] }), qr/new/, 'also in on_error');
     stop($parent, 'KILL', 20);
+}
+
+{
+    new_project();
+
+    my $parent = start($PYTHON, 'children.py', 'fork');
+    my ($id) = start_job('wait');
+
+    kill INT => $parent;
+    wait_for { slurp($log) =~ /Shutting down/ };
+    kill INT => $parent;
+    is(reap($parent, 40), 0, 'a second Ctrl-C ends the wait');
+    is($app->call(get => 'q', $id)->{receiveCount}, 0, 'and returns the job');
+    like(slurp($log), qr/Job $id .*outlasted the shutdown/, 'with a warning');
 }
 
 {

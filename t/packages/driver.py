@@ -2,12 +2,18 @@
 
 import json
 import logging
+import multiprocessing
 import os
 import threading
 import time
 
 from ngx_queues import PermanentError, Postpone, Queue, Worker
 from ngx_queues._messages import camel_case, snake_case
+
+MODE = os.environ.get("PYTHON_MODE")
+
+if MODE == "serve":
+    import asyncio  # slow
 
 queues = {}
 worker = None
@@ -32,15 +38,31 @@ def describe(error):
             "message": str(error)}
 
 
-def handle(job):
+def begin(job):
     emit(event="start", id=job.id, name=job.name, data=job.data,
          attributes=job.attributes, attempt=job.attempt,
          isLastAttempt=job.is_last_attempt, queue=job.queue, sentAt=job.sent_at)
     data = job.data if isinstance(job.data, dict) else {}
     if "progress" in data:
         job.progress(data["progress"])
-    while "waitFor" in data and not os.path.exists(data["waitFor"]):
+    return data
+
+
+def handle(job):
+    data = begin(job)
+    while not os.path.exists(data.get("waitFor", "/")):
         time.sleep(0.01)
+    return finish(job, data)
+
+
+async def handle_async(job):
+    data = begin(job)
+    while not os.path.exists(data.get("waitFor", "/")):
+        await asyncio.sleep(0.01)
+    return finish(job, data)
+
+
+def finish(job, data):
     if "postpone" in data:
         raise Postpone(data["postpone"])
     if "permanent" in data:
@@ -60,7 +82,10 @@ def on_error(error, job):
 
 def run():
     try:
-        worker.run()
+        if MODE == "serve":
+            asyncio.run(worker.serve())
+        else:
+            worker.run()
         emit(event="stopped")
     except Exception as error:
         emit(event="stopped", error=describe(error))
@@ -92,7 +117,8 @@ def execute(command):
                 [queues[entry] if isinstance(entry, str)
                  else {**entry, "queue": queues[entry["queue"]]}
                  for entry in entries],
-                {name: {"run": handle, **snake_case(policy)}
+                {name: {"run": handle_async if MODE == "serve" else handle,
+                        **snake_case(policy)}
                  for name, policy in handlers.items()},
                 on_error=on_error, **snake_case(options))
         case ["run"]:
@@ -107,6 +133,8 @@ def execute(command):
 
 if __name__ == "__main__":
     logging.basicConfig(level=logging.INFO)
+    if MODE not in (None, "serve"):
+        multiprocessing.set_start_method(MODE)
     # A forked child closes sys.stdin, whose lock this thread would hold.
     for line in open(os.dup(0), "rb"):
         try:

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The files of "make clients", and a git URL, install and run a job outside the checkout.
+# The files of "make clients", a folder and a git URL install and run a job outside the checkout.
 
 use strict;
 use warnings;
@@ -25,7 +25,10 @@ queue.send("job", 7).then(() => new Worker(queue, { job: (job) => console.log("r
 END
 
 spurt("$dir/job.py", <<'END');
+from importlib.resources import files
 from ngx_queues import Queue, Worker
+for name in "py.typed", "django/management/commands/queues_worker.py":
+    assert (files("ngx_queues") / name).is_file()
 queue = Queue("q")
 queue.send("job", 7)
 Worker(queue, {"job": lambda job: print("ran", job.data)}).drain()
@@ -51,15 +54,18 @@ git -C repository -c user.name=test -c user.email=test\@example.com commit --qui
 END
 
 my %source = (wheel => "clients/ngx_queues-$version-py3-none-any.whl",
+              folder => '--editable=repository/src/clients/python',
               git => "git+file://$dir/repository#subdirectory=src/clients/python");
 
 for my $name (sort keys %source) {
     like(script_ok("pip installs from $name", $dir, <<"END"), qr/^ran 7$/m, 'and runs a job');
-/usr/bin/python3 -m pip install --no-index --no-compile --target from-$name '$source{$name}'
-ls from-$name/ngx_queues/py.typed
-PYTHONPATH=from-$name /usr/bin/python3 job.py
+/usr/bin/python3 -m venv --without-pip --system-site-packages from-$name
+from-$name/bin/python -m pip install --no-index --no-compile '$source{$name}'
+from-$name/bin/python job.py
 END
 }
+
+ok(!glob("$dir/from-folder/lib/*/site-packages/ngx_queues"), 'an editable install copies nothing');
 
 is(slurp("$top/src/clients/$_/LICENSE"), slurp("$top/LICENSE"), "$_: the license is current")
     for qw/node python/;

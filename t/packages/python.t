@@ -1,24 +1,20 @@
 #!/usr/bin/perl
 
-# Runs python.py, whose tests need the internals of the Python package.
+# Runs t/packages/python, which tests the behavior that only the Python package has.
 
 use strict;
 use warnings;
 
 use Test::More;
 
-use NgxQueues::Packages qw/$PYTHON %PYTHON_ENV/;
-use NgxQueues::Process qw/reap slurp spawn/;
+use NgxQueues::Clock;
+use NgxQueues::Packages qw/unittest_ok $PYTHON/;
 use NgxQueues::Server;
 
-my $server = NgxQueues::Server->new;
-my $out = $server->dir . '/python.out';
-my %env = (%PYTHON_ENV, QUEUES_URL => $server->url, QUEUES_KEY => $server->key,
-           QUEUES_PROJECT => 'o/p');
-my $pid = spawn({ out => $out, env => \%env }, $PYTHON,
-                "$NgxQueues::Process::top/t/packages/python.py");
+# No lease expires, however slow the machine is.
+my $server = NgxQueues::Server->new(workers => 2, redis => { clock => NgxQueues::Clock->new(stopped_at => time) });
 
-is(reap($pid, 60, $out), 0, 'the tests pass') or diag(slurp($out));
+unittest_ok($server, $PYTHON, $_) for qw/internals functions interruptions event_loops/;
 
 $server->finish;
 done_testing;

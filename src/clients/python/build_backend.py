@@ -31,15 +31,25 @@ Tag: py3-none-any
 
 
 def read_package(*other_patterns: str) -> dict[str, bytes]:
-    patterns = "ngx_queues/*.py", "ngx_queues/py.typed", *other_patterns
+    patterns = "ngx_queues/**/*.py", "ngx_queues/py.typed", *other_patterns
     return {path.relative_to(ROOT).as_posix(): path.read_bytes()
             for pattern in patterns for path in sorted(ROOT.glob(pattern))}
 
 
 def build_wheel(wheel_directory: str, config_settings: object = None,
                 metadata_directory: object = None) -> str:
+    return write_wheel(wheel_directory, read_package())
+
+
+def build_editable(wheel_directory: str, config_settings: object = None,
+                   metadata_directory: object = None) -> str:
+    path_file = bytes(ROOT.resolve()) + b"\n"
+    return write_wheel(wheel_directory, {"ngx_queues.pth": path_file})
+
+
+def write_wheel(wheel_directory: str, files: dict[str, bytes]) -> str:
     info = f"{NAME}.dist-info"
-    files = {**read_package(), f"{info}/METADATA": METADATA,
+    files = {**files, f"{info}/METADATA": METADATA,
              f"{info}/WHEEL": WHEEL,
              f"{info}/LICENSE": (ROOT / "LICENSE").read_bytes()}
     record = ""

@@ -3,6 +3,7 @@ package NgxQueues::Packages;
 # Drives the packages of src/clients through t/packages/driver.*, so that one
 # scenario tests both. LANGUAGES=node or LANGUAGES=python selects one,
 # ONLY=PATTERN selects scenarios, and PACKAGE_PYTHON=FILE the interpreter.
+# PYTHON_MODE is a start method, or "serve".
 #
 #     scenario $server, 'title', sub { my ($app) = @_; ... };
 #
@@ -20,6 +21,7 @@ use strict;
 use warnings;
 
 use Exporter 'import';
+use Fcntl 'LOCK_EX';
 use JSON::XS qw/decode_json encode_json/;
 use POSIX 'mkfifo';
 use Test::More ();
@@ -27,9 +29,11 @@ use Test::More ();
 use NgxQueues::Api 'expect';
 use NgxQueues::Process qw/spawn gone reap slurp spurt temp_dir/;
 use NgxQueues::Relay;
+use NgxQueues::Seed 'seed';
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/relay_locations scenario script_ok @LANGUAGES @SCENARIO_FILES $PYTHON %PYTHON_ENV/;
+our @EXPORT_OK = qw/conda_python relay_locations scenario script_ok unittest_ok
+                    @LANGUAGES @SCENARIO_FILES $PYTHON %PYTHON_ENV/;
 
 my $top = $NgxQueues::Process::top;
 my $projects = 0;
@@ -83,6 +87,41 @@ sub script_ok {
     Test::More::is(reap($pid, 120, $out), 0, $name) or Test::More::diag(slurp($out));
 
     return slurp($out);
+}
+
+# Runs a module of t/packages/python.
+
+sub unittest_ok {
+    my ($server, $python, $name) = @_;
+
+    my $dir = temp_dir();
+    my %env = (%PYTHON_ENV, QUEUES_URL => $server->url, QUEUES_KEY => $server->key,
+               QUEUES_PROJECT => 'o/p', SEED => seed(), TMPDIR => $dir);
+    my $pid = spawn({ out => "$dir/out", env => \%env }, $python, "$top/t/packages/python/$name.py", '-v');
+
+    return Test::More::ok(reap($pid, 90, "$dir/out") == 0 && slurp("$dir/out") =~ /^Ran [1-9]/m, $name)
+           || Test::More::diag(slurp("$dir/out"));
+}
+
+# Returns conda-forge's Python of that version, with its newest Django. Without
+# micromamba, it skips the file.
+
+sub conda_python {
+    my ($version) = @_;
+
+    my $dir = "$top/build/python-$version";
+
+    open my $lock, '<', __FILE__ or die "open: $!\n";
+    flock $lock, LOCK_EX;
+
+    my $status = -e "$dir/bin/django-admin" ? 0
+        : system "micromamba create -y -c conda-forge -p $dir python=$version django pip >$dir.log 2>&1";
+
+    close $lock;
+    Test::More::plan(skip_all => "Python $version needs micromamba") if $status >> 8 == 127;
+    die "micromamba failed; see $dir.log\n" if $status;
+
+    return "$dir/bin/python";
 }
 
 sub new {

@@ -1,160 +1,132 @@
 """The child processes that run handlers.
 
 A child sends None when it is ready. For each job, it then sends any number of
-percentages and one Outcome.
+percentages and one Outcome. The parent sends jobs, the reason of an
+interruption before its signal, and None to request the exit.
 """
 
 import contextlib
-import fcntl
 import multiprocessing
 import os
 import pickle
 import signal
-import sys
-import threading
-import weakref
-from multiprocessing.connection import Connection
 
-from . import _django, _sqlalchemy
-from ._handlers import Function, Job, Outcome, Runner
+from . import _django, _logs
+from ._child_main import Inheritance, main, private_pipes
+from ._handlers import Application, Job
+from ._outcomes import Outcome
+from ._slot import Exit
+from ._types import InterruptReason
 
-STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
-
-# The end of a pipe signals the end of a process, so no other may inherit it.
-_private_pipes: weakref.WeakSet[Connection] = weakref.WeakSet()
-# A connection's destructor could end the parent's session.
-_parents_connections: list[object] = []
-
-
-def _close_private_pipes() -> None:
-    for pipe in list(_private_pipes):
-        pipe.close()
-
-
-os.register_at_fork(after_in_child=_close_private_pipes)
+# A child that cannot import the application would be replaced forever.
+MAX_FAILED_STARTS = 3
 
 
 class Child:
-    """The parent's side."""
+    """The parent's side: an Executor with one process at a time."""
 
-    def __init__(self, functions: dict[str, Function]):
-        payload: dict[str, Function] | bytes = functions
+    def __init__(self, application: Application, is_interruptible: bool):
+        self._application = application
+        self._is_interruptible = is_interruptible
+        self._is_ready = False
+        self._failed_starts = 0
+        self._logs: _logs.Receiver | None = None
+
+    def open(self) -> None:
+        if self._failed_starts == MAX_FAILED_STARTS:
+            raise RuntimeError(
+                "The worker's child processes cannot start; see their errors, "
+                'and call run() under if __name__ == "__main__"')
+        payload: Application | Inheritance = self._application
         if multiprocessing.get_start_method() == "fork":
             _django.close_connections()
         else:
-            payload = _pickle_functions(functions)
+            pickled = _pickle_application(self._application)
+            self._logs = _logs.Receiver()
+            payload = Inheritance(pickled, _logs.describe_loggers(),
+                                  self._logs.child_pipe)
 
-        self.is_ready = False
-        self.pipe, child_pipe = multiprocessing.Pipe()
+        self._is_ready = False
+        self._pipe, child_pipe = multiprocessing.Pipe()
         child_lifeline, self._lifeline = multiprocessing.Pipe(duplex=False)
-        _private_pipes.update((self.pipe, self._lifeline))
+        private_pipes.update((self._pipe, self._lifeline))
         # Not a daemon, which could not start processes.
         self._process = multiprocessing.Process(
-            target=_serve, name="ngx_queues",
-            args=(child_pipe, child_lifeline, payload, _django.is_set_up()))
+            target=main, name="ngx_queues",
+            args=(child_pipe, child_lifeline, payload, _django.is_set_up(),
+                  self._is_interruptible))
         with child_pipe, child_lifeline:
             self._process.start()
+        self._descriptor = self._pipe.fileno()
+        if self._logs:
+            self._logs.child_pipe.close()
 
-    def end(self, grace_seconds: float = 0) -> str:
-        """Also kills the child's processes. Returns how it ended."""
-        self.pipe.close()
-        self._process.join(grace_seconds)
+    def is_ready(self) -> bool:
+        return self._is_ready
+
+    def descriptors(self) -> list[int]:
+        if self._logs and not self._logs.has_ended:
+            return [self._descriptor, self._logs.pipe.fileno()]
+        return [self._descriptor]
+
+    def read(self, readable: set[int] | None) -> int | Outcome | Exit | None:
+        if readable is None:
+            readable = {self._descriptor} if self._pipe.poll() else set()
+        if self._logs and self._logs.pipe.fileno() in readable:
+            self._logs.read()
+        if self._descriptor not in readable:
+            return None
+        try:
+            event: int | Outcome | None = self._pipe.recv()
+        except (EOFError, OSError):
+            self._failed_starts += not self._is_ready
+            return Exit(self._describe_exit())
+        self._is_ready = True
+        self._failed_starts = 0
+        return event
+
+    def start(self, job: Job) -> None:
+        self._pipe.send(job)
+
+    def interrupt(self, reason: InterruptReason) -> None:
+        assert self._process.pid
+        with contextlib.suppress(OSError):  # read() finds that it has died
+            self._pipe.send(reason)
+            os.kill(self._process.pid, signal.SIGUSR2)
+
+    def request_exit(self) -> None:
+        with contextlib.suppress(OSError):
+            self._pipe.send(None)
+
+    def close(self) -> None:
+        """Also kills the child's processes."""
         self._process.kill()
         assert self._process.pid
         with contextlib.suppress(OSError):
             os.killpg(self._process.pid, signal.SIGKILL)
+        self._pipe.close()
         self._lifeline.close()
         self._process.join(1)
+        if self._logs:
+            self._logs.read()
+            self._logs.pipe.close()
 
+    def _describe_exit(self) -> str:
+        self._process.join(1)
         status = self._process.exitcode
-        if status is None or status >= 0:
+        if status is None:
+            return "closed its pipe"
+        if status >= 0:
             return f"exited with status {status}"
         names = {each.value: each.name for each in signal.Signals}
         return f"was killed by {names.get(-status, f'signal {-status}')}"
 
 
-def _pickle_functions(functions: dict[str, Function]) -> bytes:
+def _pickle_application(application: Application) -> bytes:
     try:
-        return pickle.dumps(functions)
+        return pickle.dumps(application)
     except Exception as error:
         raise TypeError(
             f"With the start method {multiprocessing.get_start_method()}, "
-            "define each handler at the top level of a module") from error
-
-
-def _end_with_parent(lifeline: Connection) -> None:
-    """Has the kernel signal this process group when the lifeline closes.
-
-    A watching thread could not run while a handler holds the GIL.
-    """
-    os.setsid()
-    if hasattr(fcntl, "F_SETSIG"):
-        fcntl.fcntl(lifeline, fcntl.F_SETSIG, signal.SIGKILL)
-    else:
-        signal.signal(signal.SIGIO, lambda *_: os.killpg(0, signal.SIGKILL))
-    fcntl.fcntl(lifeline, fcntl.F_SETOWN, -os.getpid())
-    fcntl.fcntl(lifeline, fcntl.F_SETFL, os.O_ASYNC)
-
-
-def _ignore_stop_signals() -> None:
-    """A supervisor may signal all processes, but the parent stops the jobs.
-
-    The handler's own processes must still obey, or Pool.terminate() would hang.
-    """
-    def ignore(number: int, frame: object) -> None:
-        pass  # unlike SIG_IGN, this does not survive an exec
-
-    def unblock() -> None:
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
-
-    def restore() -> None:
-        for number in STOP_SIGNALS:
-            if signal.getsignal(number) is ignore:
-                signal.signal(number, signal.SIG_DFL)
-        unblock()
-
-    for number in STOP_SIGNALS:
-        signal.signal(number, ignore)
-    os.register_at_fork(
-        before=lambda: signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS),
-        after_in_parent=unblock, after_in_child=restore)
-
-
-def _drop_inherited_connections() -> None:
-    method = multiprocessing.get_start_method()
-    if method == "fork":
-        _parents_connections.extend(_sqlalchemy.empty_pools())
-    elif method == "forkserver":
-        # Imports opened these, here or in the fork server, so they may close.
-        _django.close_connections()
-        _sqlalchemy.empty_pools()
-
-
-def _serve(pipe: Connection, lifeline: Connection,
-           payload: dict[str, Function] | bytes, uses_django: bool) -> None:
-    _ignore_stop_signals()
-    _end_with_parent(lifeline)
-    _private_pipes.add(pipe)
-    os.set_inheritable(pipe.fileno(), False)
-    _drop_inherited_connections()
-    if uses_django:
-        _django.set_up()
-    functions = pickle.loads(payload) if isinstance(payload, bytes) else payload
-    lock = threading.Lock()  # a handler's threads may report progress
-
-    def send(event: int | Outcome | None) -> None:
-        with lock:
-            pipe.send(event)
-
-    with (contextlib.closing(Runner(uses_django)) as runner,
-          contextlib.suppress(EOFError, ConnectionError)):
-        send(None)
-        while True:
-            job: Job = pipe.recv()
-            job._on_progress = send
-            outcome = runner.run(functions.get(job.name) or functions["*"], job)
-            job._on_progress = None
-            for stream in sys.stdout, sys.stderr:  # a kill would lose these
-                with contextlib.suppress(AttributeError, OSError, ValueError):
-                    stream.flush()
-            send(outcome)
+            "define each handler and hook at the top level of a module"
+        ) from error

@@ -1,8 +1,9 @@
 """Makes Django's ORM work in handlers, if the application has set it up."""
 
+import contextlib
 import importlib
 import sys
-from collections.abc import Awaitable
+from collections.abc import AsyncIterator, Awaitable
 from typing import Any
 
 
@@ -40,6 +41,23 @@ async def close_old_async_connections() -> None:
     """Asynchronous queries have a thread and connections of their own."""
     asgiref = importlib.import_module("asgiref.sync")
     await asgiref.sync_to_async(close_old_connections)()
+
+
+@contextlib.asynccontextmanager
+async def own_connections() -> AsyncIterator[None]:
+    """Gives a task a thread for its queries, as Django does under ASGI."""
+    def close() -> None:
+        for each in importlib.import_module("django.db").connections.all():
+            if not each.in_atomic_block:  # a test's transaction
+                each.close()
+
+    if not is_set_up():
+        yield
+        return
+    asgiref = importlib.import_module("asgiref.sync")
+    async with asgiref.ThreadSensitiveContext():
+        yield
+        await asgiref.sync_to_async(close)()
 
 
 def wait_in_this_thread(awaitable: Awaitable[Any]) -> Any:

@@ -3,12 +3,11 @@
 import datetime
 import logging
 import math
-from typing import Any
+
+from ._types import Delay, InterruptReason, SendResult
 
 MAX_DELAY_SECONDS = 43_200
 MAX_ATTEMPTS = 1_000
-
-Delay = float | datetime.timedelta
 
 log = logging.getLogger("ngx_queues")
 
@@ -25,7 +24,7 @@ class QueuesError(Exception):
         self.status = status
         self.code = code
         self.field = field
-        self.sent: list[dict[str, Any]] = []
+        self.sent: list[SendResult] = []
         self._retry_after = 0
 
 
@@ -49,6 +48,22 @@ class Postpone(Exception):
     def __init__(self, seconds: Delay):
         super().__init__(seconds)
         self.seconds = round_delay("seconds", seconds, MAX_DELAY_SECONDS)
+
+
+class Retry(Exception):
+    """Fails the attempt with this delay. Its cause is the job's reason."""
+
+    def __init__(self, seconds: Delay):
+        super().__init__(seconds)
+        self.seconds = round_delay("seconds", seconds, MAX_DELAY_SECONDS)
+
+
+class Interrupted(BaseException):
+    """With `cleanup_seconds`, a handler gets this before it is killed."""
+
+    def __init__(self, reason: InterruptReason):
+        super().__init__(reason)
+        self.reason = reason
 
 
 def is_temporary(error: QueuesError) -> bool:

@@ -5,17 +5,25 @@ import json
 import math
 import re
 import time
-from collections.abc import Iterable, Mapping
-from typing import Any
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any, cast
 
+from . import _threads
 from ._errors import (MAX_ATTEMPTS, JobError, QueuesError, check_integer,
-                      check_name, check_number, log)
+                      check_name, check_number, is_temporary, log)
 from ._http import RETRY_SECONDS, Client, Idempotency, Json, environment
 from ._messages import (MAX_BATCH, batches, camel_case, job_key, job_name,
                         new_message, snake_case)
+from ._types import JobStatus, NewJob, QueueSettings, SendOptions, SendResult
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 DAY = 86_400
 MAX_WAIT_SECONDS = 20
+# A cancelled aresult() keeps its thread, and delays the exit, for this long.
+ASYNC_WAIT_SECONDS = 2
+RESULT_PAUSE_SECONDS = 0.1  # a busy node ends a wait immediately
 MAX_BATCH_SIZE = 100
 MAX_MESSAGE_BYTES = 1024 * 1024
 NOT_FOUND = ("message_not_found", "queue_not_found")
@@ -31,9 +39,11 @@ class Queue:
     def __init__(self, name: str, *, url: str | None = None,
                  key: str | None = None, project: str | None = None,
                  ca: str | None = None, idempotency: bool = True,
-                 **settings: Any):
+                 retry_seconds: float = RETRY_SECONDS,
+                 **settings: "Unpack[QueueSettings]"):
         check_name("queue", name)
-        if not re.fullmatch(r"[A-Za-z0-9_-]+(\.fifo)?", name):
+        check_number("retry_seconds", retry_seconds, 0)
+        if not is_queue_name(name):
             raise ValueError(f"The queue name {name!r} may contain only "
                              "letters, digits, _, - and a final .fifo")
         self.name = name
@@ -41,24 +51,32 @@ class Queue:
         self._cached_client: Client | None = None
         self._project = project
         self._idempotency = idempotency
+        self._retry_seconds = retry_seconds
         self._settings = camel_case(settings)
 
     def __repr__(self) -> str:
         return f"Queue({self.name!r})"
 
-    def send(self, name: str, data: Any = None, **options: Any) -> Json:
-        """Returns the API's entry, which has the `message_id`.
-
-        `options` are the API's message fields in snake case, and `attempts`.
-        """
+    def send(self, name: str, data: Any = None,
+             **options: "Unpack[SendOptions]") -> SendResult:
+        """Returns the API's entry, which has the `message_id`."""
         return self._send(new_message(name, data, **options))[0]
 
-    def send_many(self, jobs: Iterable[Mapping[str, Any]], *,
-                  batch_size: int = MAX_BATCH) -> list[Json]:
+    async def asend(self, name: str, data: Any = None,
+                    **options: "Unpack[SendOptions]") -> SendResult:
+        """Like `send()`, without blocking the event loop."""
+        message = new_message(name, data, **options)
+        called_at = time.monotonic()
+        # In an outage, calls that wait for a thread must fail together.
+        return await _threads.SENDS.run(lambda: self._send(
+            message, waited_seconds=time.monotonic() - called_at)[0])
+
+    def send_many(self, jobs: Iterable[NewJob], *,
+                  batch_size: int = MAX_BATCH) -> list[SendResult]:
         """Each job has the arguments of `send()`. This is not atomic."""
         check_integer("batch_size", batch_size, 1, MAX_BATCH_SIZE)
         query = f"?maxMessages={batch_size}" if batch_size > MAX_BATCH else ""
-        sent: list[Json] = []
+        sent: list[SendResult] = []
         try:
             for batch in list(batches([new_message(**job) for job in jobs],
                                       lambda message: message, batch_size)):
@@ -75,29 +93,40 @@ class Queue:
             raise
         return sent
 
-    def get(self, id: str) -> Json | None:
+    def get(self, id: str) -> JobStatus | None:
         """Returns the job's message or record, or None if there is neither."""
-        return self._get(id, 0)
+        return self._get(id, 0, RETRY_SECONDS)
 
     def result(self, id: str, *, timeout_seconds: float = 60) -> Any:
         """Waits for the job. Returns its handler's value or raises JobError."""
         check_number("timeout_seconds", timeout_seconds, 0)
         deadline = time.monotonic() + timeout_seconds
-        remaining = timeout_seconds
         while True:
-            job = self._get(id, remaining)
-            if job is None:
-                raise JobError(
-                    f"Job {id!r} is not in the queue {self.name}, and has no "
-                    "record; see finished_retention_seconds")
-            if "finished_at" in job:
-                return _result_of(job)
-            remaining = deadline - time.monotonic()
-            if remaining < 0.1:
-                raise JobError(f"Job {id} is still {job['state']} after "
-                               f"{timeout_seconds} seconds",
-                               job["state"], job.get("last_failure"))
-            time.sleep(0.1)  # a busy node ends a wait immediately
+            seconds = _seconds_until(deadline)
+            job = self._get(id, seconds, max(seconds, RETRY_SECONDS))
+            if _ends_wait(job, deadline):
+                return self._result_of(id, job, timeout_seconds)
+            time.sleep(RESULT_PAUSE_SECONDS)
+
+    async def aresult(self, id: str, *, timeout_seconds: float = 60) -> Any:
+        """Like `result()`, without blocking the event loop."""
+        import asyncio
+
+        def poll() -> JobStatus | None:
+            seconds = min(_seconds_until(deadline), ASYNC_WAIT_SECONDS)
+            return self._get(id, seconds, seconds)
+
+        check_number("timeout_seconds", timeout_seconds, 0)
+        deadline = time.monotonic() + timeout_seconds
+        while True:
+            try:
+                job = await _threads.RESULTS.run(poll)
+                if _ends_wait(job, deadline):
+                    return self._result_of(id, job, timeout_seconds)
+            except QueuesError as error:
+                if not (is_temporary(error) and _seconds_until(deadline)):
+                    raise
+            await asyncio.sleep(RESULT_PAUSE_SECONDS)
 
     def cancel(self, id: str | None = None, *, key: str | None = None) -> bool:
         """Deletes a job, or all jobs of a key. Returns whether any existed."""
@@ -179,23 +208,26 @@ class Queue:
         return self._request_creating("GET", "", expects="queueId",
                                       retry_seconds=retry_seconds)
 
-    def _send(self, body: Json, query: str = "") -> list[Json]:
+    def _send(self, body: Json, query: str = "",
+              waited_seconds: float = 0) -> list[SendResult]:
         idempotency = Idempotency() if self._idempotency else None
         response = self._request_creating(
             "POST", f"/messages{query}", body, expects="messages",
-            idempotency=idempotency)
+            idempotency=idempotency,
+            retry_seconds=self._retry_seconds - waited_seconds)
         if idempotency:
             idempotency.free_slot()
-        return [snake_case(entry) for entry in response["messages"]]
+        return [cast(SendResult, snake_case(entry))
+                for entry in response["messages"]]
 
-    def _get(self, id: str, seconds: float) -> Json | None:
+    def _get(self, id: str, seconds: float,
+             retry_seconds: float) -> JobStatus | None:
         if not _is_message_id(id):
             return None
         wait_seconds = math.ceil(min(seconds, MAX_WAIT_SECONDS))
         message = self._request_found(
             "GET", f"/messages/{id}?waitSeconds={wait_seconds}",
-            wait_seconds=wait_seconds,
-            retry_seconds=max(seconds, RETRY_SECONDS))
+            wait_seconds=wait_seconds, retry_seconds=retry_seconds)
         if message is None:
             return None
         job: Json = {**snake_case(message), "name": job_name(message)}
@@ -206,7 +238,22 @@ class Queue:
         with contextlib.suppress(KeyError, ValueError):
             if job["reply"]["status"] < 300:
                 job["result"] = json.loads(job["reply"]["body"])
-        return job
+        return cast(JobStatus, job)
+
+    def _result_of(self, id: str, job: JobStatus | None, seconds: float) -> Any:
+        if job is None:
+            raise JobError(f"Job {id!r} is not in the queue {self.name}, and "
+                           "has no record; see finished_retention_seconds")
+        state, failure = job["state"], job.get("last_failure")
+        if "finished_at" not in job:
+            raise JobError(f"Job {id} is still {state} after {seconds} seconds",
+                           state, failure)
+        if state == "acknowledged":
+            if "result" in job or "reply" not in job:
+                return job.get("result")
+            failure = job["reply"]["body"]
+        raise JobError(f"Job {id} has no result ({state})"
+                       + (f": {failure}" if failure else ""), state, failure)
 
     def _create(self, retry_seconds: float) -> None:
         base, fifo, _ = self.name.partition(".fifo")
@@ -257,6 +304,10 @@ class Queue:
         return updated
 
 
+def is_queue_name(name: str) -> bool:
+    return bool(re.fullmatch(r"[A-Za-z0-9_-]+(\.fifo)?", name))
+
+
 def _is_message_id(id: str | None) -> bool:
     """For any other id, the server's 404 would look like a wrong URL's."""
     if not isinstance(id, str):
@@ -265,14 +316,13 @@ def _is_message_id(id: str | None) -> bool:
                              id))
 
 
-def _result_of(job: Json) -> Any:
-    failure = job.get("last_failure")
-    if job["state"] == "acknowledged":
-        if "result" in job or "reply" not in job:
-            return job.get("result")
-        failure = job["reply"]["body"]
-    raise JobError(f"Job {job['message_id']} has no result ({job['state']})"
-                   + (f": {failure}" if failure else ""), job["state"], failure)
+def _seconds_until(deadline: float) -> float:
+    return max(deadline - time.monotonic(), 0)
+
+
+def _ends_wait(job: JobStatus | None, deadline: float) -> bool:
+    return (job is None or "finished_at" in job
+            or _seconds_until(deadline) < RESULT_PAUSE_SECONDS)
 
 
 def _shown(queue: Json, name: str) -> str:

@@ -2,20 +2,28 @@
 
 import contextlib
 import inspect
+import os
+import select
 import signal
 import threading
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
-from ._children import STOP_SIGNALS
 from ._dispatcher import Dispatcher
 from ._errors import (MAX_ATTEMPTS, MAX_DELAY_SECONDS, QueuesError,
                       check_integer, check_name, check_number, log)
-from ._handlers import Function, Job, Policy, Runner
+from ._handlers import (Application, Around, Function, Handler, Job, Lifespan,
+                        Policy)
 from ._http import Json
 from ._lease import Lease, OnError, report_body
 from ._loop import Loop
 from ._queue import Queue
+from ._runner import Runner
+from ._tasks import P, R, Task
+from ._types import HandlerOptions
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 F = TypeVar("F", bound=Function)
 
@@ -26,7 +34,7 @@ def _log_error(error: BaseException, job: Job) -> None:
 
 
 class Worker:
-    """Runs the jobs of one or more queues in child processes.
+    """Runs the jobs of one or more queues.
 
     A list of queues is served in strict order, and a list of
     `{"queue": ..., "weight": ...}` in proportion. `handlers` maps a job name
@@ -35,22 +43,31 @@ class Worker:
 
     def __init__(
             self, queues: Queue | Sequence[Queue | Mapping[str, Any]],
-            handlers: Mapping[str, Function | Mapping[str, Any]] | None = None,
+            handlers: Mapping[str, Function | Handler] | None = None,
             *, concurrency: int = 1, visibility_timeout_seconds: int = 30,
-            shutdown_seconds: float = 25, on_error: OnError = _log_error):
+            shutdown_seconds: float = 25, on_error: OnError = _log_error,
+            cleanup_seconds: float = 0, max_jobs_per_child: int | None = None,
+            lifespan: Lifespan | None = None, around: Around | None = None):
         check_integer("visibility_timeout_seconds", visibility_timeout_seconds,
                       1, MAX_DELAY_SECONDS)
         check_number("shutdown_seconds", shutdown_seconds, 0, MAX_DELAY_SECONDS)
+        check_number("cleanup_seconds", cleanup_seconds, 0, MAX_DELAY_SECONDS)
+        if max_jobs_per_child is not None:
+            check_integer("max_jobs_per_child", max_jobs_per_child, 1)
         if not callable(on_error) or inspect.iscoroutinefunction(on_error):
             raise TypeError("on_error must be a function that is not async")
         self._queues = _weigh([queues] if isinstance(queues, Queue) else queues)
         self._visibility_seconds = visibility_timeout_seconds
         self._shutdown_seconds = shutdown_seconds
         self._on_error = on_error
-        self._functions: dict[str, Function] = {}
+        self._cleanup_seconds = cleanup_seconds
+        self._max_jobs_per_child = max_jobs_per_child
+        self._application = Application(
+            {}, _hook("around", around), _hook("lifespan", lifespan))
         self._policies: dict[str, Policy] = {}
         self._loop: Loop | None = None
         self._is_stopping = False
+        self._stop_requests = 0  # a second one ends the wait for running jobs
         self.concurrency = concurrency
         if callable(handlers):
             raise TypeError("handlers must map job names to functions; the "
@@ -63,7 +80,7 @@ class Worker:
 
     @property
     def concurrency(self) -> int:
-        """The number of child processes. Any thread can assign it."""
+        """How many jobs run concurrently. Any thread can assign it."""
         return self._concurrency
 
     @concurrency.setter
@@ -87,61 +104,128 @@ class Worker:
                          MAX_DELAY_SECONDS)
 
         def register(function: F) -> F:
-            if (not callable(function) or inspect.isgeneratorfunction(function)
-                    or inspect.isasyncgenfunction(function)):
+            if not callable(function) or _yields(_own_code(function)):
                 raise TypeError(f"The handler of {name} must be a function "
                                 "that does not yield")
-            if name in self._functions:
+            if name in self._policies:
                 raise ValueError(f"The job {name} already has a handler")
             if self._loop:
                 raise RuntimeError(f"Add the handler of {name} before run()")
-            self._functions[name] = function
+            self._application.functions[name] = function
             self._policies[name] = Policy(attempts, tuple(delays_seconds),
                                           timeout_seconds)
             return function
 
         return register
 
+    @overload
+    def task(self, name: Callable[P, R]) -> Task[P, R]:
+        ...
+
+    @overload
+    def task(self, name: str | None = None, *, queue: Queue | None = None,
+             **options: "Unpack[HandlerOptions]"
+             ) -> Callable[[Callable[P, R]], Task[P, R]]:
+        ...
+
+    def task(self, name: Any = None, *, queue: Queue | None = None,
+             **options: Any) -> Any:
+        """Decorates a function, whose `send()` then makes its call a job.
+
+        The defaults are the function's name and the worker's first queue.
+        """
+        if callable(name):
+            return self.task(queue=queue, **options)(name)
+        if not isinstance(queue, Queue | None):
+            raise TypeError(f"queue must be a Queue, not {queue!r}")
+
+        def register(function: Callable[P, R]) -> Task[P, R]:
+            job_name = function.__name__ if name is None else name
+            task = Task(function, job_name, queue or self._queues[0][0], {})
+            self.handler(job_name, **options)(task._run)
+            return task
+
+        return register
+
     def run(self) -> None:
-        """Runs until `stop()` or, in the main thread, SIGTERM or SIGINT."""
-        if self._loop:
-            raise RuntimeError("The worker is already running")
-        if not self._functions:
-            raise RuntimeError("The worker has no handlers; import the modules "
-                               "that define them before run()")
-        self._loop = Loop()
-        previous = {}
+        """Runs jobs in child processes.
+
+        It ends after `stop()` or, in the main thread, SIGTERM or SIGINT.
+        """
+        with (self._running("run()") as loop,
+              _on_signal(signal.SIGTERM, self.stop),
+              _on_signal(signal.SIGINT, self._stop_or_hurry)):
+            from ._children import Child  # needs Unix
+
+            Dispatcher(self, loop, lambda: Child(
+                self._application, self._cleanup_seconds > 0)).run()
+
+    async def serve(self) -> None:
+        """Runs async handlers in this loop until `stop()` or a cancellation."""
+        from ._serving import serve  # imports asyncio
+
         try:
-            if threading.current_thread() is threading.main_thread():
-                previous = {each: signal.signal(each, lambda *_: self.stop())
-                            for each in STOP_SIGNALS}
-            Dispatcher(self, self._loop).run()
-        finally:
-            for number, handler in previous.items():
-                signal.signal(number, handler or signal.SIG_DFL)
-            self._loop.close()
-            self._loop = None
-            self._is_stopping = False
+            self._check_servable()
+            with self._running("serve()") as loop:
+                await serve(self, loop)
+        except Exception:
+            # Applications await this task only at their own shutdown.
+            log.exception("The worker has stopped; correct this and restart it")
+            raise
 
     def stop(self) -> None:
-        """Makes `run()` return after the running jobs. It does not wait."""
+        """Ends `run()` or `serve()` after the running jobs, without waiting."""
         self._is_stopping = True
         self._wake()
 
     def drain(self) -> None:
         """Runs all visible jobs in this thread, then raises the first failure.
 
-        It is meant for tests, and applies no `timeout_seconds`.
+        It is meant for tests, and applies no `timeout_seconds` or `lifespan`.
         """
         errors: list[BaseException] = []
         # A reset of Django's connection would end the test's transaction.
-        with contextlib.closing(Runner(resets_django=False)) as runner:
+        runner = Runner(self._application, resets_django=False)
+        with contextlib.closing(runner):
             while any(self._drain_one(queue, runner,
                                       lambda error, _: errors.append(error))
                       for queue, _ in self._queues):
                 pass
         if errors:
             raise errors[0]
+
+    @contextlib.contextmanager
+    def _running(self, method: str) -> Iterator[Loop]:
+        if not (hasattr(select, "poll") and hasattr(os, "register_at_fork")):
+            raise RuntimeError(f"{method} needs a Unix system; elsewhere, use "
+                               "a container, or drain()")
+        if self._loop:
+            raise RuntimeError("The worker is already running")
+        if not self._policies:
+            raise RuntimeError("The worker has no handlers; import the modules "
+                               f"that define them before {method}")
+        self._loop = Loop()
+        try:
+            yield self._loop
+        finally:
+            self._loop.close()
+            self._loop = None
+            self._is_stopping = False
+            self._stop_requests = 0
+
+    def _check_servable(self) -> None:
+        if (self._max_jobs_per_child
+                or self._application.lifespan is not contextlib.nullcontext):
+            raise TypeError("serve() has no children; remove lifespan and "
+                            "max_jobs_per_child, or use run()")
+        for name, handler in self._application.functions.items():
+            if not _is_async(_own_code(handler)):
+                raise TypeError(f"The handler of {name} would block the event "
+                                "loop; make it async, or use run()")
+
+    def _stop_or_hurry(self) -> None:
+        self._stop_requests += 1
+        self.stop()
 
     def _drain_one(self, queue: Queue, runner: Runner,
                    on_error: OnError) -> bool:
@@ -152,9 +236,7 @@ class Worker:
         for lease in leases:
             try:
                 if lease.prepare():
-                    function = (self._functions.get(lease.job.name)
-                                or self._functions["*"])
-                    lease.end(runner.run(function, lease.job))
+                    lease.end(runner.run(lease.job))
             finally:
                 if not lease.route:  # KeyboardInterrupt
                     lease.release()
@@ -170,6 +252,44 @@ class Worker:
     def _wake(self) -> None:
         if loop := self._loop:
             loop.wake()
+
+
+@contextlib.contextmanager
+def _on_signal(number: int, action: Callable[[], None]) -> Iterator[None]:
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    previous = signal.signal(number, lambda *_: action())
+    try:
+        yield
+    finally:
+        signal.signal(number, previous or signal.SIG_DFL)
+
+
+def _own_code(handler: Function) -> Any:
+    """For a task's handler, that is the application's function."""
+    owner = getattr(handler, "__self__", None)
+    return owner._function if isinstance(owner, Task) else handler
+
+
+def _yields(function: Any) -> bool:
+    return (inspect.isgeneratorfunction(function)
+            or inspect.isasyncgenfunction(function))
+
+
+def _is_async(function: Any) -> bool:
+    return any(map(inspect.iscoroutinefunction, (
+        function, inspect.unwrap(function), function.__call__)))
+
+
+def _hook(name: str, function: Any) -> Any:
+    if function is None:
+        return contextlib.nullcontext
+    if (not callable(function) or _yields(function) or _is_async(function)
+            or inspect.isasyncgenfunction(inspect.unwrap(function))):
+        raise TypeError(f"{name} must return a context manager that is not "
+                        "async; see contextlib.contextmanager")
+    return function
 
 
 def _report(queue: Queue, lease: Lease) -> None:

@@ -1,4 +1,4 @@
-"""Tests that need the Python package's internals. python.t has the broker."""
+"""Tests that need the Python package's internals."""
 
 import ctypes
 import os
@@ -9,9 +9,10 @@ import uuid
 from unittest import mock
 
 from ngx_queues import Queue, QueuesError, Worker, _http
+from ngx_queues._children import Child
 from ngx_queues._dispatcher import Dispatcher
-from ngx_queues._handlers import Outcome
 from ngx_queues._loop import Loop
+from ngx_queues._outcomes import Outcome
 from ngx_queues._slot import Slot
 
 
@@ -72,18 +73,19 @@ class Package(unittest.TestCase):
     def test_an_unread_outcome_is_no_timeout(self):
         worker = Worker(self.queue, {"a": {"run": id, "timeout_seconds": 0.01}})
         loop = Loop()
-        slot = Slot(loop, worker._functions)
+        slot = Slot(loop, Child(worker._application, False), 0, None)
         self.addCleanup(loop.close)
         self.addCleanup(slot.close)
         slot.advance(is_stopping=False)
-        slot.read()
+        while not slot.is_free():
+            slot.read(loop.wait(slot.executor.descriptors()))
         self.queue.send("a")
         [lease] = slot.leases = worker._leases(
             self.queue,
             self.queue.request("POST", "/messages/receive", {}), print)
 
         slot.advance(is_stopping=False)
-        slot.child.pipe.poll(None)
+        slot.executor._pipe.poll(None)
         time.sleep(0.01)
         slot.advance(is_stopping=False)
         self.assertEqual(lease.route, "reply")
@@ -95,7 +97,7 @@ class Package(unittest.TestCase):
         for _ in range(receives):
             response = queue.request("POST", "/messages/receive", {
                 "maxMessages": 2, "visibilityTimeoutSeconds": 0})
-        dispatcher = Dispatcher(Worker(queue, {"a": id}), mock.Mock())
+        dispatcher = Dispatcher(Worker(queue, {"a": id}), mock.Mock(), None)
         dispatcher._slots = [mock.Mock(leases=[])]
         [source] = dispatcher._sources
         dispatcher._assign(source, response)

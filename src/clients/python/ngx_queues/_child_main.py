@@ -1,0 +1,138 @@
+"""What a child process does. _children.py is its parent's side."""
+
+import contextlib
+import fcntl
+import multiprocessing
+import os
+import pickle
+import signal
+import sys
+import threading
+import weakref
+from multiprocessing.connection import Connection
+from typing import NamedTuple
+
+from . import _django, _logs, _sqlalchemy
+from ._handlers import Application, Job
+from ._outcomes import Outcome
+from ._runner import Runner
+
+STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
+
+# The end of a pipe signals the end of a process, so no other may inherit it.
+private_pipes: weakref.WeakSet[Connection] = weakref.WeakSet()
+# A connection's destructor could end the parent's session.
+_kept_open: list[object] = []
+
+
+def _close_private_pipes() -> None:
+    for pipe in list(private_pipes):
+        pipe.close()
+
+
+os.register_at_fork(after_in_child=_close_private_pipes)
+
+
+class Inheritance(NamedTuple):
+    """What a child that was not forked gets from its parent."""
+
+    pickled_application: bytes
+    loggers: list[_logs.LoggerState]
+    log_pipe: Connection
+
+    def take(self) -> Application:
+        application: Application = pickle.loads(self.pickled_application)
+        os.set_inheritable(self.log_pipe.fileno(), False)
+        _logs.forward(self.loggers, self.log_pipe)
+        return application
+
+
+def _end_with_parent(lifeline: Connection) -> None:
+    """Has the kernel signal this process group when the lifeline closes.
+
+    A watching thread could not run while a handler holds the GIL.
+    """
+    os.setsid()
+    if hasattr(fcntl, "F_SETSIG"):
+        fcntl.fcntl(lifeline, fcntl.F_SETSIG, signal.SIGKILL)
+    else:
+        signal.signal(signal.SIGIO, lambda *_: os.killpg(0, signal.SIGKILL))
+    fcntl.fcntl(lifeline, fcntl.F_SETOWN, -os.getpid())
+    fcntl.fcntl(lifeline, fcntl.F_SETFL, os.O_ASYNC)
+
+
+def _ignore_stop_signals() -> None:
+    """A supervisor may signal all processes, but the parent stops the jobs.
+
+    The handler's own processes must still obey, or Pool.terminate() would hang.
+    """
+    def ignore(number: int, frame: object) -> None:
+        pass  # unlike SIG_IGN, this does not survive an exec
+
+    def unblock() -> None:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
+
+    def restore() -> None:
+        for number in STOP_SIGNALS:
+            if signal.getsignal(number) is ignore:
+                signal.signal(number, signal.SIG_DFL)
+        unblock()
+
+    for number in STOP_SIGNALS:
+        signal.signal(number, ignore)
+    os.register_at_fork(
+        before=lambda: signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS),
+        after_in_parent=unblock, after_in_child=restore)
+
+
+def _drop_inherited_connections() -> None:
+    method = multiprocessing.get_start_method()
+    if method == "fork":
+        _kept_open.extend(_sqlalchemy.empty_pools())
+    elif method == "forkserver":
+        # Imports opened these, here or in the fork server, so they may close.
+        _django.close_connections()
+        _sqlalchemy.empty_pools()
+
+
+def main(pipe: Connection, lifeline: Connection,
+         payload: Application | Inheritance, uses_django: bool,
+         is_interruptible: bool) -> None:
+    _ignore_stop_signals()
+    _end_with_parent(lifeline)
+    # The parent sees the end of the process, and not of this function.
+    _kept_open.extend((pipe, lifeline))
+    private_pipes.add(pipe)
+    os.set_inheritable(pipe.fileno(), False)
+    _drop_inherited_connections()
+    if uses_django:
+        _django.set_up()
+    application = payload.take() if isinstance(payload, tuple) else payload
+
+    with (application.lifespan(),
+          contextlib.closing(Runner(application, uses_django)) as runner,
+          contextlib.suppress(EOFError, ConnectionError)):
+        if is_interruptible:
+            signal.signal(signal.SIGUSR2, lambda *_: runner.interrupt(
+                lambda: pipe.recv() if pipe.poll() else None))
+        _run_jobs(pipe, runner)
+
+
+def _run_jobs(pipe: Connection, runner: Runner) -> None:
+    lock = threading.Lock()  # a handler's threads may report progress
+
+    def send(event: int | Outcome | None) -> None:
+        with lock:  # a percentage is one write, which no interruption can cut
+            pipe.send(event)
+
+    send(None)
+    # An interruption that comes too late also ends the child.
+    while isinstance(job := pipe.recv(), Job):
+        job._on_progress = send
+        outcome = runner.run(job)
+        job._on_progress = None
+        for stream in sys.stdout, sys.stderr:  # a kill would lose these
+            with contextlib.suppress(AttributeError, OSError, ValueError):
+                stream.flush()
+        send(outcome)
+        runner.run_tasks_until_readable(pipe.fileno())

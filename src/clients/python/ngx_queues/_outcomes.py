@@ -1,0 +1,107 @@
+"""How a handler's call ended, in a form that a child can send to its parent."""
+
+import dataclasses
+import pickle
+import traceback
+import types
+from collections.abc import Iterator
+from typing import Any
+
+from ._errors import PermanentError, Postpone, Retry
+from ._http import encode
+
+Frame = tuple[str, str, str, int]  # module, file, function, line
+
+MAX_FRAMES = 100
+
+
+class HandlerTraceback(Exception):
+    """The cause of an exception from a child process, with its full text."""
+
+
+@dataclasses.dataclass
+class Outcome:
+    """If `succeeded`, an error means that the returned value is not JSON."""
+
+    succeeded: bool = False
+    result: str | None = None
+    error: BaseException | None = None
+    reason: str = ""
+    is_permanent: bool = False
+    postpone_seconds: int | None = None
+    retry_seconds: int | None = None
+
+    @classmethod
+    def returned(cls, value: Any) -> "Outcome":
+        try:
+            return cls(succeeded=True, result=(
+                None if value is None else encode(value).decode()))
+        except (TypeError, ValueError, RecursionError) as cause:
+            unusable = TypeError(f"the result is not JSON: {cause}")
+            unusable.__cause__ = cause
+            return cls(succeeded=True, error=unusable)
+
+    @classmethod
+    def raised(cls, error: BaseException) -> "Outcome":
+        if isinstance(error, Postpone):
+            return cls(postpone_seconds=error.seconds)
+        outcome = cls(is_permanent=isinstance(error, PermanentError))
+        if isinstance(error, Retry):
+            outcome.retry_seconds = error.seconds
+            error = error.__cause__ or error
+        try:
+            text = str(error)
+        except Exception:
+            text = ""
+        outcome.error = error
+        outcome.reason = type(error).__name__ + (text and f": {text}")
+        return outcome
+
+    # Pickling drops an exception's stack and causes, and can fail on either
+    # side. The other fields must arrive regardless.
+
+    def __getstate__(self) -> dict[str, Any]:
+        if self.error is None:
+            return vars(self)
+        try:
+            pickled = pickle.dumps(self.error)
+        except Exception:
+            pickled = b""
+        text = "".join(traceback.format_exception(self.error))
+        return {**vars(self), "error": (pickled, text, _frames_of(self.error))}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        if state["error"]:
+            pickled, text, frames = state["error"]
+            cause = HandlerTraceback("\n" + text.rstrip())
+            try:
+                error = pickle.loads(pickled)
+                error.__cause__ = cause
+                error.with_traceback(_traceback_of(frames))
+            except Exception:
+                error = RuntimeError(self.reason)
+                error.__cause__ = cause
+                error.with_traceback(_traceback_of(frames))
+            self.error = error
+
+
+def _frames_of(error: BaseException) -> list[Frame]:
+    return [(str(frame.f_globals.get("__name__")), frame.f_code.co_filename,
+             frame.f_code.co_name, max(line or 0, 0))
+            for frame, line in traceback.walk_tb(error.__traceback__)
+            ][-MAX_FRAMES:]
+
+
+def _traceback_of(frames: list[Frame]) -> types.TracebackType | None:
+    """Error trackers need real frames. An unstarted generator provides one."""
+    def generator() -> Iterator[None]:
+        yield
+
+    result = None
+    for module, file, function, line in reversed(frames):
+        code = generator.__code__.replace(
+            co_filename=file, co_name=function, co_firstlineno=line)
+        frame = types.FunctionType(code, {"__name__": module})().gi_frame
+        result = types.TracebackType(result, frame, -1, line)
+    return result

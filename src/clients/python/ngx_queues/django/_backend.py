@@ -1,0 +1,146 @@
+"""Sends tasks, finds their jobs, and builds their worker from the settings."""
+
+import copy
+import functools
+import inspect
+from collections.abc import Iterable
+from typing import Any
+
+from django.core.exceptions import ImproperlyConfigured
+from django.db import transaction
+from django.tasks import Task, TaskResult, signals
+from django.tasks.backends.base import BaseTaskBackend
+from django.tasks.exceptions import TaskResultDoesNotExist
+from django.utils import timezone
+from django.utils.module_loading import autodiscover_modules
+
+from .._errors import QueuesError
+from .._http import Json
+from .._messages import new_message
+from .._queue import DAY, Queue, is_queue_name
+from .._types import JobStatus
+from .._worker import Worker
+from ._attempts import known_tasks, run, run_async
+from ._results import new_result, reply_of, stored_result, update
+
+DEFAULT_LEVEL = 4
+QUEUE_DEFAULTS: Json = {"priorities": True, "finished_retention_seconds": DAY}
+TASK_DEFAULTS: Json = {"attempts": 1}  # Django's tasks expect no retry
+WORKER_DEFAULTS: Json = {"cleanup_seconds": 3}
+
+
+class Backend(BaseTaskBackend):
+    supports_async_task = True
+    supports_defer = True
+    supports_get_result = True
+    supports_priority = True
+
+    def __init__(self, alias: str, params: dict[str, Any]):
+        super().__init__(alias, params)
+        self._names = list(params.get("QUEUES", ["default"]))  # empty: any
+        self._check("option", self.options,
+                    ["on_commit", "queues", "tasks", "worker"])
+        self._check("queue", self.options.get("queues", {}), self._names)
+
+    def validate_task(self, task: Task) -> None:
+        super().validate_task(task)
+        known_tasks.setdefault(task.module_path, task)
+
+    def enqueue(self, task: Task, args: Any, kwargs: Any) -> TaskResult:
+        self.validate_task(task)
+        queue = self._queue(task.queue_name)
+        result = new_result(task, "", {"args": args, "kwargs": kwargs})
+        has_level = task.priority or queue._settings["priorities"]
+        # An invalid task must fail before the commit.
+        message = new_message(
+            task.module_path, {"args": result.args, "kwargs": result.kwargs},
+            priority=_level(int(task.priority)) if has_level else None,
+            deliver_at=task.run_after and task.run_after.astimezone())
+
+        def send() -> None:
+            now = timezone.now()
+            [sent] = queue._send(message)
+            update(result, id=f"{queue.name}:{sent['message_id']}",
+                   enqueued_at=now)
+            signals.task_enqueued.send(type(self), task_result=result)
+
+        if self.options.get("on_commit"):
+            transaction.on_commit(send)
+        else:
+            send()
+        return result
+
+    def get_result(self, result_id: str) -> TaskResult:
+        name, _, id = str(result_id).partition(":")
+        job = self._find(name, id)
+        # The record of a compressed job has no name.
+        path = job and reply_of(job).get("task", job["name"])
+        if path and path not in known_tasks:
+            autodiscover_modules("tasks")
+        if not job or path not in known_tasks:
+            raise TaskResultDoesNotExist(result_id)
+        task = known_tasks[str(path)].using(queue_name=name, backend=self.alias)
+        return stored_result(task, result_id, job)
+
+    def worker(self, *queue_names: str) -> Worker:
+        """Returns a worker for these queues, or else for all."""
+        autodiscover_modules("tasks")
+        options = self.options.get("tasks", {})
+        self._check("task", options, ["*", *known_tasks])
+        self._check("queue", queue_names, self._names)
+        if not (queue_names or self._names):
+            raise ImproperlyConfigured("QUEUES is empty, so name the queues")
+        if not known_tasks:
+            raise ImproperlyConfigured("There are no tasks; define them in an "
+                                       "installed application's tasks.py")
+
+        worker = Worker(
+            [self._queue(name) for name in queue_names or self._names],
+            **WORKER_DEFAULTS | self.options.get("worker", {}))
+        for path, task in known_tasks.items():
+            is_async = inspect.iscoroutinefunction(task.func)
+            register = worker.handler(path, **(
+                TASK_DEFAULTS | options.get("*", {}) | options.get(path, {})))
+            register(functools.partial(run_async if is_async else run,
+                                       self.alias, task.func.__module__))
+        return worker
+
+    def _queue(self, name: str) -> Queue:
+        settings = self.options.get("queues", {}).get(name, {})
+        return Queue(name, **QUEUE_DEFAULTS | settings)
+
+    def _find(self, name: str, id: str) -> JobStatus | None:
+        if not is_queue_name(name) or self._names and name not in self._names:
+            return None
+        queue = self._queue(name)
+        job = queue.get(id)
+        if job and job["state"] == "deadLettered":
+            if letter := _dead_letter(queue, id):
+                job["name"], job["data"] = letter["name"], letter.get("data")
+        return job
+
+    def _check(self, kind: str, names: Iterable[str],
+               allowed: list[str]) -> None:
+        for name in names:
+            if allowed and name not in allowed:
+                raise ImproperlyConfigured(
+                    f"TASKS[{self.alias!r}] has no {kind} {name!r}. "
+                    f"Allowed: {', '.join(allowed)}")
+
+
+def _level(priority: int) -> int:
+    """Each digit of Django's -100 to 100 moves a task by one level."""
+    digits = len(str(abs(priority))) if priority else 0
+    return DEFAULT_LEVEL + (digits if priority > 0 else -digits)
+
+
+def _dead_letter(queue: Queue, id: str) -> JobStatus | None:
+    dead = copy.copy(queue)
+    dead.name = (queue._settings.get("redrivePolicy") or {}).get(
+        "deadLetterQueueId", f"{queue.name}-dead")
+    try:
+        return dead.get(id)
+    except QueuesError as error:
+        if error.status != 403:
+            raise
+    return None

@@ -1,0 +1,6 @@
+from django.apps import AppConfig
+
+
+class Config(AppConfig):
+    name = "ngx_queues.django"
+    label = "ngx_queues"

@@ -1,0 +1,21 @@
+#!/usr/bin/perl
+
+# The backend for django.tasks, which needs a newer Django than Debian's.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Packages qw/conda_python unittest_ok/;
+use NgxQueues::Server;
+
+my $python = conda_python('3.14');
+my $server = NgxQueues::Server->new(workers => 2, http => 'queues_backlog o/packed compress after=0;');
+
+local $ENV{TZ} = 'Asia/Tokyo';
+
+unittest_ok($server, $python, 'django_backend');
+
+$server->finish;
+done_testing;

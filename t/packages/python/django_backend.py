@@ -1,0 +1,207 @@
+"""ngx_queues.django. ../django.t provides Django and the broker."""
+
+import asyncio
+import contextlib
+import datetime
+import os
+import subprocess
+import sys
+import unittest
+import uuid
+
+import django
+from asgiref.sync import async_to_sync, sync_to_async
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.core.management import execute_from_command_line
+from django.db import connections, transaction
+from django.tasks import default_task_backend as backend, signals
+from django.tasks.exceptions import TaskResultDoesNotExist
+from django.test import override_settings
+from django.utils import timezone
+
+from helpers import until
+from ngx_queues import PermanentError, Queue, Worker
+
+
+def tasks_setting(**options):
+    return {"default": {"BACKEND": "ngx_queues.django.Backend",
+                        "QUEUES": ["default", "slow"], "OPTIONS": options}}
+
+
+def with_options(**options):
+    return override_settings(TASKS=tasks_setting(**options))
+
+
+def print_end(task_result, **others):
+    print("finished", task_result.id, flush=True)
+
+
+settings.configure(
+    INSTALLED_APPS=["ngx_queues.django", "shop"],
+    DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3",
+                           "NAME": os.environ["TMPDIR"] + "/db"}},
+    TASKS=tasks_setting(worker={"shutdown_seconds": 3}))
+signals.task_finished.connect(print_end)
+
+
+class Backend(unittest.TestCase):
+    def setUp(self):
+        os.environ["QUEUES_PROJECT"] = f"o/{uuid.uuid4()}"
+        self.signals = []
+        for name in "enqueued", "started", "finished":
+            getattr(signals, f"task_{name}").connect(self.on_signal)
+
+    def on_signal(self, task_result, **others):
+        connections["default"].ensure_connection()  # fails in an event loop
+        self.signals.append(task_result.status)
+
+    def finish(self, enqueued):
+        with contextlib.suppress(ArithmeticError, LookupError, ValueError):
+            backend.worker().drain()
+        return enqueued.task.get_result(enqueued.id)
+
+    def test_a_result(self):
+        for project in "o/plain", "o/packed":
+            os.environ["QUEUES_PROJECT"] = project
+            enqueued = tasks.repeat.enqueue("a" * 999, times=2)
+            self.assertEqual(backend.get_result(enqueued.id).status, "READY")
+            result = self.finish(enqueued)
+            self.assertEqual(
+                (result.return_value, result.args, result.kwargs),
+                ("a" * 1998, ["a" * 999], {"times": 2}))
+            self.assertTrue(result.enqueued_at <= result.started_at
+                            <= result.finished_at <= timezone.now())
+        self.assertEqual(self.signals, ["READY", "RUNNING", "SUCCESSFUL"] * 2)
+
+    def test_large_arguments_and_values(self):
+        result = self.finish(tasks.repeat.enqueue("a" * 600_000))
+        self.assertEqual((len(result.return_value), result.args), (600_000, []))
+        Queue("slow").request("DELETE")
+        with with_options(queues={"slow": {"max_message_bytes": 1024}}):
+            result = self.finish(
+                tasks.repeat.using(queue_name="slow").enqueue("a", 2000))
+        self.assertEqual(result.status, "FAILED")
+        self.assertIn("too large", result.errors[0].traceback)
+
+    def test_a_failure(self):
+        for is_built_in, kind in (True, KeyError), (False, Exception):
+            result = self.finish(tasks.fail.enqueue(is_built_in))
+            self.assertEqual((result.status, result.attempts, result.args),
+                             ("FAILED", 1, [is_built_in]))
+            self.assertIs(result.errors[0].exception_class, kind)
+
+    @with_options(tasks={"*": {"delays_seconds": [0], "attempts": 5},
+                         "shop.tasks.fail": {"attempts": 2}})
+    def test_retries(self):
+        [error] = self.finish(tasks.fail.enqueue(True)).errors
+        self.assertIn("KeyError: 2", error.traceback)
+        self.assertEqual(self.signals,
+                         ["READY", "RUNNING", "RUNNING", "FAILED"])
+
+    def test_priorities(self):
+        for priority in -100, -10, -1, 0, 1, 9, 10, 100:
+            tasks.repeat.using(priority=priority).enqueue(priority)
+        listed = Queue("default").request("GET", "/messages")["messages"]
+        self.assertEqual(sorted(each["attributes"]["ezgh.priority"]
+                                for each in listed), [*"12345567"])
+
+    def test_run_after(self):
+        for use_tz in True, False:
+            for hours, status in (1, "READY"), (-1, "SUCCESSFUL"):
+                with override_settings(USE_TZ=use_tz):
+                    due = timezone.now() + datetime.timedelta(hours=hours)
+                    result = self.finish(
+                        tasks.repeat.using(run_after=due).enqueue())
+                    self.assertEqual(result.status, status)
+                    self.assertEqual(result.enqueued_at < due, hours > 0)
+
+    def test_on_commit(self):
+        with transaction.atomic():
+            self.assertRegex(tasks.repeat.enqueue().id, "^default:.{36}$")
+        with with_options(on_commit=True), transaction.atomic():
+            kept = tasks.repeat.enqueue()
+            with self.assertRaises(ValueError), transaction.atomic():
+                tasks.repeat.enqueue()
+                tasks.repeat.enqueue(float("nan"))
+            self.assertEqual(kept.id, "")
+        kept.refresh()
+        self.assertEqual(Queue("default").request("GET")["totals"]["sent"], 2)
+
+    def test_messages_of_other_senders(self):
+        def send(*job):
+            return "default:" + Queue("default").send(*job)["message_id"]
+
+        self.finish(tasks.repeat.enqueue())
+        bare, foreign = send("shop.tasks.repeat", {}), send("os.abort")
+        self.assertRaisesRegex(LookupError, "handler", backend.worker().drain)
+        self.assertEqual(backend.get_result(bare).return_value, "none")
+        send("shop.tasks.repeat", ["a"])
+        self.assertRaises(PermanentError, backend.worker().drain)
+        for id in foreign, "", "123", "default:1", "x" + bare, "a/b:c", None:
+            self.assertRaises(TaskResultDoesNotExist, backend.get_result, id)
+
+    def test_misspelled_options(self):
+        for options in ({"typo": 1}, {"queues": {"typo": {}}},
+                        {"tasks": {"typo": {}}}, {"worker": {"typo": 1}}):
+            with with_options(**options), self.assertRaisesRegex(
+                    (ImproperlyConfigured, TypeError), "typo"):
+                backend.worker()
+        self.assertRaises(ImproperlyConfigured, backend.worker, "typo")
+
+    def test_drain_keeps_the_transaction_of_any_test(self):
+        async def async_test():
+            return self.finish(await tasks.describe.aenqueue())
+
+        with transaction.atomic():
+            for result in (self.finish(tasks.describe.enqueue()),
+                           async_to_sync(async_test)()):
+                self.assertEqual(result.return_value, [result.id, True])
+        self.assertEqual(self.signals, ["READY", "RUNNING", "SUCCESSFUL"] * 2)
+
+    def test_serve_closes_the_connection_of_each_job(self):
+        def query():
+            connections["default"].ensure_connection()
+            used.append(connections["default"])
+            if len(used) == 2:
+                worker.stop()
+
+        async def handler(job):
+            await sync_to_async(query)()
+
+        used = []
+        worker = Worker(Queue("q"), {"a": handler})
+        Queue("q").send_many([{"name": "a"}] * 2)
+        asyncio.run(worker.serve())
+        self.assertEqual([each.connection for each in set(used)], [None] * 2)
+
+    def test_the_command(self):
+        def wait(result, status):
+            until(lambda: result.refresh() or result.status == status)
+
+        other = tasks.repeat.enqueue()
+        long, short = map(tasks.describe.enqueue, (600, 0))
+        with subprocess.Popen(
+                [sys.executable, __file__, "queues_worker", "slow",
+                 "--concurrency", "2"],
+                stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+            try:
+                wait(short, "SUCCESSFUL")
+                wait(long, "RUNNING")
+            finally:
+                process.terminate()
+            output, log = map(bytes.decode, process.communicate())
+        self.assertIn("Started a worker for slow with concurrency 2", log)
+        self.assertEqual(output, f"finished {short.id}\n")
+        wait(long, "READY")
+        wait(other, "READY")
+
+
+if __name__ == "__main__":
+    if "queues_worker" in sys.argv:
+        execute_from_command_line()
+    else:
+        django.setup()
+        from shop import tasks
+
+        unittest.main()

@@ -1,0 +1,174 @@
+"""serve(), asend(), aresult(), and the loops of children and of drain()."""
+
+import asyncio
+import contextlib
+import contextvars
+import signal
+import unittest
+from unittest import mock
+
+from helpers import WithQueue, main
+from ngx_queues import JobError, Queue, QueuesError, current_job
+
+tenant = contextvars.ContextVar("tenant")
+background = set()
+
+
+async def until(condition):
+    while not condition():
+        await asyncio.sleep(0.01)
+
+
+def leave_a_task(job):
+    """The task deletes another job after this one has finished."""
+    async def follow():
+        await Queue(job.queue).aresult(job.id)
+        Queue(job.queue).cancel(job.data)
+
+    async def start():
+        background.add(asyncio.create_task(follow()))
+
+    return start() if job.data else asyncio.run(asyncio.sleep(0, "plain"))
+
+
+class OutsideALoop(WithQueue, unittest.TestCase):
+    def test_a_childs_tasks_run_between_jobs(self):
+        other = self.send(delay_seconds=600)
+        self.send(other)
+        self.start(leave_a_task)
+        self.assertRaisesRegex(JobError, "deleted", self.queue.result, other)
+        self.assertEqual(self.queue.result(self.send()), "plain")
+
+    def test_the_end_of_a_loop_returns_its_jobs(self):
+        async def hang(job):
+            started.set()
+            await asyncio.Future()
+
+        async def application():
+            worker = self.worker({"job": hang})
+            background.add(asyncio.create_task(worker.serve()))
+            await started.wait()
+
+        started = asyncio.Event()
+        id = self.send(attempts=1)
+        asyncio.run(application())
+        self.assertEqual(self.state(id), ("visible", 0))
+
+
+class InALoop(WithQueue, unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+        self.seen = []
+        self.gate = asyncio.Event()
+
+    async def wait_at_gate(self, job):
+        self.seen.append(tenant.get(None))
+        tenant.set(job.id)
+        try:
+            await self.gate.wait()
+        except asyncio.CancelledError as cancellation:
+            self.seen.append(await asyncio.sleep(0.01, cancellation.args))
+            if job.data != "swallows":
+                raise
+            await self.gate.wait()
+        return current_job().id
+
+    def serve(self, **options):
+        worker = self.worker({"job": self.wait_at_gate}, **options)
+        task = asyncio.create_task(worker.serve())
+        self.addAsyncCleanup(asyncio.wait, [task])
+        self.addCleanup(worker.stop)
+        return task
+
+    async def test_jobs_wait_concurrently_in_the_callers_loop(self):
+        sent = await asyncio.gather(*map(self.queue.asend, ["job"] * 60))
+        ids = [each["message_id"] for each in sent]
+        tenant.set("caller")
+        self.serve(concurrency=50, around=(around := mock.MagicMock()))
+        await until(lambda: len(self.seen) == 50)
+        self.assertEqual(self.queue.request("GET")["counts"]["visible"], 10)
+        self.assertEqual(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
+        around.return_value.__exit__.assert_not_called()
+
+        self.gate.set()
+        self.assertEqual(await asyncio.gather(*map(self.queue.aresult, ids)),
+                         ids)
+        self.assertEqual((self.seen, around.call_count), (["caller"] * 60, 60))
+
+    async def test_a_cancellation_lets_jobs_finish(self):
+        id, task = self.send(), self.serve(shutdown_seconds=600)
+        await until(lambda: self.seen)
+        task.cancel()
+        await asyncio.wait([task], timeout=0.1)
+        self.gate.set()
+        await asyncio.wait([task])
+        self.assertTrue(task.cancelled())
+        self.assertEqual(self.state(id), ("acknowledged", 1))
+
+    async def test_a_second_one_returns_them(self):
+        id, task = self.send(), self.serve(shutdown_seconds=600)
+        await until(lambda: self.seen)
+        await until(lambda: not task.cancel())
+        self.assertEqual((self.state(id), self.seen[1]), (("visible", 0), ()))
+
+    async def test_a_caught_timeout_is_acknowledged(self):
+        id = self.send("swallows", timeout_seconds=1)
+        self.serve(cleanup_seconds=600)
+        await until(lambda: ("timeout",) in self.seen)
+        self.gate.set()
+        self.assertEqual(await self.queue.aresult(id), id)
+
+    @mock.patch("ngx_queues._serving.FIRST_WARNING_SECONDS", 0.1)
+    async def test_a_task_that_does_not_end_keeps_its_slot(self):
+        stuck, following = self.send("swallows"), self.send()
+        self.serve(visibility_timeout_seconds=1)
+        await until(lambda: self.seen)
+        with self.assertLogs("ngx_queues", "WARNING") as logs:
+            self.queue.cancel(stuck)
+            await until(lambda: f"{stuck} ('job') still" in "".join(logs[1]))
+        self.assertEqual(self.state(following), ("visible", 0))
+        self.gate.set()
+        self.assertEqual(await self.queue.aresult(following), following)
+
+    async def test_serve_raises_and_logs_what_it_cannot_do(self):
+        self.queue = Queue("q", key="qk_wrong")
+        handlers = {"job": self.wait_at_gate}
+        for worker, text in [
+            (self.worker({"plain": print}), "plain would block"),
+            (self.worker(handlers, max_jobs_per_child=1), "no children"),
+            (self.worker(handlers, lifespan=contextlib.ExitStack), "children"),
+            (self.worker(handlers), "401"),
+        ]:
+            with (self.assertLogs("ngx_queues", "ERROR"),
+                  self.assertRaisesRegex((TypeError, QueuesError), text)):
+                await worker.serve()
+
+    async def test_drain_runs_async_tasks(self):
+        worker = self.worker()
+
+        @worker.task
+        async def divide(by):
+            return await asyncio.sleep(0, [current_job().name, 6 / by])
+
+        await divide.asend(0)
+        id = (await divide.asend(2))["message_id"]
+        self.assertRaises(ZeroDivisionError, worker.drain)
+        self.assertEqual(await self.queue.aresult(id), ["divide", 3])
+
+    async def test_calls_use_no_thread_of_asyncio(self):
+        await asyncio.get_running_loop().shutdown_default_executor()
+        id = (await self.queue.asend("job"))["message_id"]
+        with self.assertRaisesRegex(JobError, "still visible"):
+            await self.queue.aresult(id, timeout_seconds=0)
+
+    async def test_aresult_outlasts_an_outage(self):
+        done = {"state": "acknowledged", "finished_at": "", "result": 7}
+        with mock.patch.object(self.queue, "_get", side_effect=[
+                QueuesError("", 503), done, QueuesError("", 403)]):
+            self.assertEqual(await self.queue.aresult("id"), 7)
+            with self.assertRaises(QueuesError):
+                await self.queue.aresult("id")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,149 @@
+"""Functions as jobs, Retry, tracebacks, arguments, and systems without fork."""
+
+import contextlib
+import datetime
+import pickle
+import subprocess
+import sys
+import traceback
+import unittest
+import uuid
+from decimal import Decimal
+from unittest import mock
+
+from helpers import WithQueue, main, until
+from ngx_queues import (JobError, PermanentError, Postpone, Queue, QueuesError,
+                        Retry, Worker, current_job)
+
+NOON = datetime.datetime(2030, 1, 2, 12, 0, 0, 5000, datetime.timezone.utc)
+
+
+def retry(job):
+    raise Retry(job.data) from PermanentError("no route")
+
+
+def fail_deeply(job, depth=150):
+    if depth == 0:
+        raise ValueError((lambda: "unpicklable") if job.data else "")
+    fail_deeply(job, depth - 1)
+
+
+class Functions(WithQueue, unittest.TestCase):
+    def test_arguments_keep_their_types(self):
+        worker = self.worker()
+        calls = []
+        values = [NOON, NOON.replace(tzinfo=None), NOON.date(), NOON.timetz(),
+                  {"deep": [uuid.uuid4(), Decimal("1.10")]},
+                  {"$type": "uuid", "value": NOON}, {"$type": "dict"}]
+
+        @worker.task(attempts=1)
+        def bill(self, values, *, note="none", **rest):
+            calls.append((self, values, note, rest, current_job()))
+            return self
+
+        id = bill.send(7, values, name="x")["message_id"]
+        self.assertEqual([*self.queue.get(id)["data"]],
+                         ["self", "values", "name"])
+        worker.drain()
+        *arguments, job = calls[0]
+        self.assertEqual(repr(arguments),
+                         repr([7, values, "none", {"name": "x"}]))
+        self.assertEqual((job.name, job.is_last_attempt), ("bill", True))
+        self.assertEqual(self.queue.result(id), 7)
+        self.assertEqual((bill(self=8, values=0), calls[1][-1]), (8, None))
+
+    def test_only_a_task_decodes_the_data_of_other_senders(self):
+        seen = []
+        data = {"at": {"$type": "datetime",
+                       "value": "2030-01-02T12:00:00.005Z"}}
+        worker = self.worker({"plain": lambda job: seen.append(job.data)})
+        worker.task("job")(lambda at=0: seen.append(at))
+        self.queue.send("plain", data)
+        for each in data, None, [1]:
+            self.send(each)
+        self.assertRaisesRegex(PermanentError, "object of arg", worker.drain)
+        self.assertEqual(seen, [data, NOON, 0])
+
+    def test_using_returns_a_copy(self):
+        task = Worker(Queue("first")).task(queue=self.queue)(retry)
+        later = task.using(delay_seconds=datetime.timedelta(hours=1))
+        copies = later.using(key="k"), pickle.loads(pickle.dumps(later)), task
+        jobs = [self.queue.get(each.send(1)["message_id"]) for each in copies]
+        self.assertEqual(
+            [(job["state"], job["attributes"].get("ezgh.key")) for job in jobs],
+            [("delayed", "k"), ("delayed", None), ("visible", None)])
+
+    def test_bad_arguments_are_named(self):
+        async def async_hook():
+            yield
+
+        worker = self.worker()
+        task = worker.task(retry)
+        for call, text in [
+            (lambda: task.send(1, jbo=1), "retry: .*jbo"),
+            (lambda: task.send({1}), "set is not JSON"),
+            (lambda: worker.task(retry), "already has"),
+            (lambda: worker.task(lambda *rest: 0), r"\*rest"),
+            (lambda: worker.task(async_hook), "yield"),
+            (lambda: worker.task(retries=1)(fail_deeply), "retries"),
+            (lambda: worker.task(queue="q"), "must be a Queue"),
+            (lambda: self.worker(retry), r'"\*"'),
+            (lambda: self.worker(max_jobs_per_child=0), "at least 1"),
+            (lambda: self.worker(around=lambda job: (yield)), "around must"),
+            (lambda: self.worker(lifespan=contextlib.asynccontextmanager(
+                async_hook)), "not async"),
+            (lambda: self.send(delay_seconds=float("nan")), "delay_seconds"),
+            (lambda: Retry(43_201), "43200"),
+            (lambda: Postpone("1"), "must be a number"),
+        ]:
+            self.assertRaisesRegex((TypeError, ValueError), text, call)
+
+    def test_retry_uses_an_attempt(self):
+        later, now = self.send(90.25), self.send(-1, attempts=3)
+        self.start(retry)
+        with self.assertRaisesRegex(JobError, "job: PermanentError: no route"):
+            self.queue.result(now)
+        self.assertEqual(self.state(now), ("deadLettered", 3))
+
+        sent, due = (datetime.datetime.fromisoformat(
+            self.queue.get(later)[name][:19])
+            for name in ("sent_at", "next_attempt_at"))
+        self.assertEqual((due - sent).seconds, 91)
+
+    def test_an_error_has_the_frames_of_its_handler(self):
+        self.send(False)
+        self.send(True)
+        self.start(fail_deeply)
+        until(lambda: len(self.errors) == 2)
+        for error, kind in zip(self.errors, (ValueError, RuntimeError)):
+            *others, last = traceback.extract_tb(error.__traceback__)
+            self.assertEqual((type(error), len(others), last.name),
+                             (kind, 99, "fail_deeply"))
+            self.assertIn("raise ValueError", last.line)
+            self.assertIn("raise ValueError", str(error.__cause__))
+
+    def test_retry_seconds_limits_a_send(self):
+        with (mock.patch("ngx_queues._http.Exchange",
+                         side_effect=QueuesError("no response")),
+              mock.patch("ngx_queues._http.time") as clock,
+              self.assertRaises(QueuesError)):
+            clock.monotonic = lambda: clock.sleep.call_count
+            Queue("q", retry_seconds=3).send("job")
+        self.assertEqual(clock.monotonic(), 3)
+
+    def test_only_a_running_worker_needs_unix(self):
+        process = subprocess.run([sys.executable, "-c", f"""if True:
+            import os, select, signal, sys
+            sys.modules["fcntl"] = None
+            del os.fork, os.register_at_fork, select.poll, signal.SIGUSR2
+            from ngx_queues import Queue, Worker
+            worker = Worker(Queue("{self.queue.name}"))
+            worker.task("a")(lambda text: print(text)).send("ran")
+            worker.drain()
+            worker.run()"""], capture_output=True, text=True)
+        self.assertEqual(process.stdout, "ran\n", process.stderr)
+        self.assertIn("run() needs a Unix system", process.stderr)
+
+
+if __name__ == "__main__":
+    main()

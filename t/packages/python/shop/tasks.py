@@ -1,0 +1,26 @@
+"""The tasks of django_backend.py."""
+
+import asyncio
+import decimal
+
+from asgiref.sync import sync_to_async
+from django.db import connection
+from django.tasks import task
+
+
+@task
+def repeat(text="none", times=1):
+    return text * times
+
+
+@task(takes_context=True)
+def fail(context, is_built_in):
+    kind = KeyError if is_built_in else decimal.Overflow
+    raise kind(context.attempt)
+
+
+@task(queue_name="slow", takes_context=True)
+async def describe(context, seconds=0):
+    await asyncio.sleep(seconds)
+    return [context.task_result.id,
+            await sync_to_async(lambda: connection.in_atomic_block)()]
