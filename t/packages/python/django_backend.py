@@ -124,6 +124,7 @@ class Backend(unittest.TestCase):
             with self.assertRaises(ValueError), transaction.atomic():
                 tasks.repeat.enqueue()
                 tasks.repeat.enqueue(float("nan"))
+            self.assertRaises(ValueError, tasks.repeat.enqueue, "a" * 2 ** 20)
             self.assertEqual(kept.id, "")
         kept.refresh()
         self.assertEqual(Queue("default").request("GET")["totals"]["sent"], 2)

@@ -39,6 +39,19 @@ class OutsideALoop(WithQueue, unittest.TestCase):
         self.assertRaisesRegex(JobError, "deleted", self.queue.result, other)
         self.assertEqual(self.queue.result(self.send()), "plain")
 
+    def test_drain_gives_up_on_a_task_that_ignores_its_cancellation(self):
+        async def endless():
+            while True:
+                with contextlib.suppress(asyncio.CancelledError):
+                    await asyncio.Future()
+
+        async def handler(job):
+            background.add(asyncio.create_task(endless()))
+
+        id = self.send()
+        self.worker({"job": handler}).drain()
+        self.assertEqual(self.state(id), ("acknowledged", 1))
+
     def test_the_end_of_a_loop_returns_its_jobs(self):
         async def hang(job):
             started.set()

@@ -6,9 +6,11 @@ import functools
 import multiprocessing
 import os
 import random
+import threading
 import time
 import unittest
 from pathlib import Path
+from unittest import mock
 
 from helpers import WithQueue, main, until
 from ngx_queues import Interrupted, JobError, Queue, current_job
@@ -36,6 +38,15 @@ def lifespan(exit_seconds=0):
     yield
     record("exits")
     time.sleep(exit_seconds)
+
+
+@contextlib.contextmanager
+def failing_lifespan():
+    record("born")
+    if events().count("born") in (2, 3, 4):
+        threading.Thread(target=time.sleep, args=[600]).start()
+        raise ConnectionError("the database is down")
+    yield
 
 
 @contextlib.contextmanager
@@ -153,7 +164,7 @@ class Interruptions(WithQueue, unittest.TestCase):
         until(lambda: not is_alive(child.pid))
         self.assertEqual(self.errors, [])
 
-    def test_or_at_the_shutdown_deadline(self):
+    def test_the_kill_also_comes_at_the_shutdown_deadline(self):
         id, stop = self.start_job(hang, "lingers", shutdown_seconds=0.1)
         stop()
         self.assertEqual(self.state(id), ("visible", 0))
@@ -168,7 +179,7 @@ class Interruptions(WithQueue, unittest.TestCase):
             "born, enters 0, runs 1, leaves, enters 1, runs 1, leaves, exits, "
             "born, enters 2, runs 1, leaves, exits"))
 
-    def test_which_keeps_the_order_and_attempts_of_a_group(self):
+    def test_a_replacement_keeps_the_order_and_attempts_of_a_group(self):
         self.queue = Queue(f"{self.queue.name}.fifo")
         for number in range(5):
             self.send(number, group_id="g")
@@ -177,6 +188,14 @@ class Interruptions(WithQueue, unittest.TestCase):
         until(lambda: len(events()) == 15)
         self.assertEqual(events(), [event for n in range(5) for event in
                                     (f"enters {n}", "runs 1", "leaves")])
+
+    @mock.patch("ngx_queues._slot.MAX_START_BACKOFF_SECONDS", 0.01)
+    def test_a_worker_outlasts_replacements_that_fail(self):
+        self.start(report_pid, lifespan=failing_lifespan, max_jobs_per_child=1)
+        with self.assertLogs("ngx_queues", "ERROR") as logs:
+            for _ in range(2):
+                self.queue.result(self.send())
+        self.assertEqual(len(logs.records), 3)
 
     def test_a_child_that_does_not_exit_is_killed(self):
         stop = self.start(report_pid, lifespan=functools.partial(lifespan, 600))
@@ -204,12 +223,14 @@ class Interruptions(WithQueue, unittest.TestCase):
 
         def start():
             return self.start(
-                {"run": work, "timeout_seconds": 0.03}, concurrency=3,
+                {"run": work, "timeout_seconds": 0.03}, concurrency=4,
                 cleanup_seconds=20, shutdown_seconds=20,
                 visibility_timeout_seconds=1)
 
+        endless = send(600)
         for _ in range(4):
             stop = start()
+            send(600, times_out=True)
             victims = [send(seconds) for seconds in (600, pick.uniform(.2, .4))]
             for _ in range(10):
                 send(pick.uniform(0.02, 0.04), times_out=pick.random() < 0.5)
@@ -222,6 +243,9 @@ class Interruptions(WithQueue, unittest.TestCase):
                 send(pick.uniform(0, 0.1))
             time.sleep(pick.uniform(0, 0.1))
             stop()
+        self.assertEqual(self.state(endless), ("visible", 0))
+        self.queue.cancel(endless)
+        cancelled.add(endless)
         stop = start()
         for id in ids:
             until(lambda: "finished_at" in self.queue.get(id))
@@ -240,6 +264,11 @@ class Interruptions(WithQueue, unittest.TestCase):
         for id in set(ids) - timed - cancelled:
             self.assertIn(id, ended)
             self.assertEqual(self.state(id), ("acknowledged", 1))
+        for job in map(self.queue.get, timed):
+            self.assertTrue(job["state"] == "acknowledged"
+                            or "timed out" in job["last_failure"])
+        self.assertLessEqual({"timeout", "cancel", "shutdown"},
+                             {line.split()[0] for line in events()})
         self.assertEqual(multiprocessing.active_children(), [])
 
 

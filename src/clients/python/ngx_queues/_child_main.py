@@ -8,6 +8,7 @@ import pickle
 import signal
 import sys
 import threading
+import traceback
 import weakref
 from multiprocessing.connection import Connection
 from typing import NamedTuple
@@ -109,13 +110,17 @@ def main(pipe: Connection, lifeline: Connection,
         _django.set_up()
     application = payload.take() if isinstance(payload, tuple) else payload
 
-    with (application.lifespan(),
-          contextlib.closing(Runner(application, uses_django)) as runner,
-          contextlib.suppress(EOFError, ConnectionError)):
-        if is_interruptible:
-            signal.signal(signal.SIGUSR2, lambda *_: runner.interrupt(
-                lambda: pipe.recv() if pipe.poll() else None))
-        _run_jobs(pipe, runner)
+    try:
+        with (application.lifespan(),
+              contextlib.closing(Runner(application, uses_django)) as runner,
+              contextlib.suppress(EOFError, ConnectionError)):
+            if is_interruptible:
+                signal.signal(signal.SIGUSR2, lambda *_: runner.interrupt(
+                    lambda: pipe.recv() if pipe.poll() else None))
+            _run_jobs(pipe, runner)
+    except BaseException:
+        traceback.print_exc()
+        os._exit(1)  # the application's threads must not keep the child alive
 
 
 def _run_jobs(pipe: Connection, runner: Runner) -> None:

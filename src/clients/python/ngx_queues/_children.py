@@ -18,9 +18,6 @@ from ._outcomes import Outcome
 from ._slot import Exit
 from ._types import InterruptReason
 
-# A child that cannot import the application would be replaced forever.
-MAX_FAILED_STARTS = 3
-
 
 class Child:
     """The parent's side: an Executor with one process at a time."""
@@ -29,14 +26,9 @@ class Child:
         self._application = application
         self._is_interruptible = is_interruptible
         self._is_ready = False
-        self._failed_starts = 0
         self._logs: _logs.Receiver | None = None
 
     def open(self) -> None:
-        if self._failed_starts == MAX_FAILED_STARTS:
-            raise RuntimeError(
-                "The worker's child processes cannot start; see their errors, "
-                'and call run() under if __name__ == "__main__"')
         payload: Application | Inheritance = self._application
         if multiprocessing.get_start_method() == "fork":
             _django.close_connections()
@@ -79,10 +71,8 @@ class Child:
         try:
             event: int | Outcome | None = self._pipe.recv()
         except (EOFError, OSError):
-            self._failed_starts += not self._is_ready
             return Exit(self._describe_exit())
         self._is_ready = True
-        self._failed_starts = 0
         return event
 
     def start(self, job: Job) -> None:

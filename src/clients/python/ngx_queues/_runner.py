@@ -16,6 +16,8 @@ from ._types import InterruptReason
 if TYPE_CHECKING:
     import asyncio
 
+LAST_TASKS_SECONDS = 0.5  # a task can ignore its cancellation
+
 
 class Runner:
     """Keeps one event loop, so that async handlers can reuse connections."""
@@ -117,5 +119,6 @@ async def _end_tasks() -> None:
     others = asyncio.all_tasks() - {asyncio.current_task()}
     for task in others:
         task.cancel()
-    await asyncio.gather(*others, return_exceptions=True)
+    if others:
+        await asyncio.wait(others, timeout=LAST_TASKS_SECONDS)
     await asyncio.get_running_loop().shutdown_asyncgens()

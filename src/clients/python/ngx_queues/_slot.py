@@ -12,6 +12,9 @@ from ._outcomes import Outcome
 from ._types import InterruptReason
 
 REPLACE_SECONDS = 5
+# A child that cannot import the application would be replaced forever.
+MAX_FAILED_STARTS = 3
+MAX_START_BACKOFF_SECONDS = 30
 # Each percentage and the outcome. Endless progress must not prevent a timeout.
 MAX_UNREAD_EVENTS = 102
 
@@ -61,6 +64,9 @@ class Slot:
         self._cleanup_seconds = cleanup_seconds
         self._max_jobs = max_jobs
         self._finished_jobs = 0
+        self._has_started = False
+        self._failed_starts = 0
+        self._open_at = 0.0
         self._running: Lease | None = None
         self._timeout_at = math.inf
         # Once this is set, the executor takes no job until it is replaced.
@@ -95,7 +101,8 @@ class Slot:
 
         if is_stopping and not self._running:
             self._request_exit(max(self._cleanup_seconds, 1))
-        elif not (self.is_open or self.is_retired):
+        elif (not (self.is_open or self.is_retired)
+              and self._loop.has_passed(self._open_at)):
             self.executor.open()
             self.is_open = True
 
@@ -106,8 +113,11 @@ class Slot:
             return False
         lease = self._running
         if isinstance(event, Exit):
-            has_crashed = not self._interruption
+            has_crashed = self._close_at == math.inf
+            was_ready = self.executor.is_ready()
             self.close()
+            if has_crashed and not was_ready:
+                self._delay_start(event)
             if lease and lease.is_held and has_crashed:
                 lease.fail(ChildProcessError(
                     f"the job's process {event.description}"))
@@ -138,6 +148,8 @@ class Slot:
     def close(self) -> None:
         """An interrupted job is reported only after its processes end."""
         if self.is_open:
+            if self.executor.is_ready():
+                self._has_started, self._failed_starts = True, 0
             self.executor.close()
         lease, reason = self._running, self._interruption
         outcome = self._outcome_after_interruption
@@ -152,7 +164,7 @@ class Slot:
         if reason == "shutdown":  # a bare "except:" must not lose the job
             lease.release()
             log.warning("Job %s (%r) outlasted the shutdown, and will run "
-                        "again; raise shutdown_seconds to let it finish",
+                        "again; shutdown_seconds sets how long it may take",
                         lease.job.id, lease.job.name)
         elif outcome.succeeded:
             lease.end(outcome)
@@ -161,6 +173,19 @@ class Slot:
                 f"timed out after {lease.policy.timeout_seconds} seconds")
             error.__cause__ = outcome.error
             lease.fail(error)
+
+    def _delay_start(self, exit: Exit) -> None:
+        """A replacement can fail for a while, as in a database's outage."""
+        self._failed_starts += 1
+        if self._has_started:
+            self._open_at = time.monotonic() + min(self._failed_starts,
+                                                   MAX_START_BACKOFF_SECONDS)
+            log.error("A new child %s at its start, and will be replaced; see "
+                      "its error above", exit.description)
+        elif self._failed_starts == MAX_FAILED_STARTS:
+            raise RuntimeError(
+                "The worker's child processes cannot start; see their errors, "
+                'and call run() under if __name__ == "__main__"')
 
     def _takes_jobs(self) -> bool:
         return (self.is_open and self._close_at == math.inf

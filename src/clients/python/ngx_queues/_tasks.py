@@ -40,8 +40,8 @@ class Task(Generic[P, R]):
         self._signature = inspect.signature(function)
         for each in self._signature.parameters.values():
             if each.kind in (each.VAR_POSITIONAL, each.POSITIONAL_ONLY):
-                raise TypeError(f"The task {name} gets its arguments by name, "
-                                f"so {each} must not be only positional")
+                raise TypeError(f"The task {name} gets its arguments by name; "
+                                f"replace {each} with an ordinary parameter")
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
         return self._function(*args, **kwargs)

@@ -84,9 +84,10 @@ class Attempt:
         """Django learns only of a failure that no attempt follows."""
         outcome = Outcome.raised(error)
         is_final = outcome.is_permanent or self._job.is_last_attempt
-        if isinstance(error, (Interrupted, asyncio.CancelledError)):
-            is_final = ("cancel" in error.args
-                        or is_final and "shutdown" not in error.args)
+        for each in error, error.__context__:
+            if isinstance(each, (Interrupted, asyncio.CancelledError)):
+                is_final = "cancel" in each.args or (
+                    self._job.is_last_attempt and "shutdown" not in each.args)
         if outcome.error is None or not is_final:
             return
         kind = type(outcome.error)

@@ -17,7 +17,7 @@ from django.utils.module_loading import autodiscover_modules
 from .._errors import QueuesError
 from .._http import Json
 from .._messages import new_message
-from .._queue import DAY, Queue, is_queue_name
+from .._queue import DAY, MAX_MESSAGE_BYTES, Queue, is_queue_name
 from .._types import JobStatus
 from .._worker import Worker
 from ._attempts import known_tasks, run, run_async
@@ -56,6 +56,10 @@ class Backend(BaseTaskBackend):
             task.module_path, {"args": result.args, "kwargs": result.kwargs},
             priority=_level(int(task.priority)) if has_level else None,
             deliver_at=task.run_after and task.run_after.astimezone())
+        limit = queue._settings.get("maxMessageBytes", MAX_MESSAGE_BYTES)
+        if len(message["body"].encode()) > limit:
+            raise ValueError(f"The arguments of {task.module_path} exceed "
+                             f"{limit} bytes; pass an id instead of the data")
 
         def send() -> None:
             now = timezone.now()

@@ -36,5 +36,5 @@ class Command(BaseCommand):
             if concurrency is not None:
                 worker.concurrency = concurrency
             worker.run()
-        except (ImproperlyConfigured, QueuesError) as error:
+        except (ImproperlyConfigured, QueuesError, ValueError) as error:
             raise CommandError(error) from error
