@@ -8,10 +8,12 @@ local RateLimit, Settings = require('queue.rate_limit'), require('queue.settings
 local Failing, Subscription = require('push.failing'), require('push.subscription')
 local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
 local Policy, Waiting = require('push.policy'), require('problems.waiting')
+local LastRun, Audit = require('schedules.last_run'), require('retries.audit')
 local call, try, floor = redis.call, redis.pcall, math.floor
 
 local WINDOW = 300              -- seconds of history that describe the present
 local ENOUGH_ATTEMPTS = 10
+local SAMPLED_RETRIES = 20
 
 -- How old (s) a sample must be to measure from it.  A backlog that has started to shrink
 -- is reported sooner, or a recovery would still look like growth.
@@ -23,6 +25,7 @@ local function push_facts(root, subscription)
         = Subscription.health_of(root, subscription)
 
     return { url = subscription.url, is_paused = subscription.st == 'p',
+             paused_by = Failing.paused_by(subscription),
              health = health, is_unserved = is_unserved, succeeded_at = succeeded_at,
              failed_at = failed_at, class = class, status = status, message = message,
              failing_since = Failing.failure_series(subscription) or 0,
@@ -116,13 +119,24 @@ local function add_trend(queue, samples)
 end
 
 
+local function add_activity(queue, since_sample, samples)
+    queue.ended_attempts = since_sample.acknowledged + since_sample.failed_attempts
+    queue.stayed_visible = samples[2] and samples[1].visible > 0 and samples[2].visible > 0
+
+    for _, sample in ipairs(samples) do
+        queue.ended_attempts = queue.ended_attempts + sample.acknowledged + sample.failed_attempts
+    end
+end
+
+
 -- Adds the other facts to the result of Estimate.counts() or Count.of(), and returns it.
 -- subscription is the record of its push subscription, if it has one.  Times are in
 -- seconds.
 function Facts.read(plan, queue, subscription)
     local now, since_sample, samples, wait = Context.now(), queue, {}, nil
     local expired_at, dropped_at, forwarded_at, max_backlog, packed_options, cursor,
-          batched = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'dt', 'mx', 'op', 'cur', 'nb'))
+          batched, unrecorded_at
+        = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'dt', 'mx', 'op', 'cur', 'nb', 'fz'))
     local options = Settings.options(packed_options)
 
     queue.id, queue.topic = plan.q, plan.sub and topic_name(plan) or ''
@@ -133,6 +147,8 @@ function Facts.read(plan, queue, subscription)
     queue.max_backlog = tonumber(max_backlog) or 0
     queue.last_expired = queue.expired > 0 and tonumber(expired_at) or 0
     queue.last_dropped = tonumber(dropped_at) or 0
+    queue.last_unrecorded = tonumber(unrecorded_at) or 0
+    queue.is_subscription = plan.sub
     queue.last_forwarded = tonumber(forwarded_at) or 0
     queue.sources = queue.sources
                     or tonumber(try('HGET', Keys.sources(plan.root), plan.q)) or 0
@@ -144,8 +160,17 @@ function Facts.read(plan, queue, subscription)
 
     queue.attempts = latest_attempts(plan, queue, since_sample, samples)
     add_trend(queue, samples)
+    add_activity(queue, since_sample, samples)
 
-    -- This takes several commands, and few queues need it.
+    -- These take several commands, and few queues need them.
+    function queue.repeated_failures(failures)
+        return Audit.count_repeated(plan, SAMPLED_RETRIES, failures)
+    end
+
+    function queue.blocked_schedule(seconds)
+        return LastRun.find_blocked(plan, seconds)
+    end
+
     function queue.longest_wait()
         wait = wait or Waiting.longest(plan, queue, cursor or '0-0', batched)
 

@@ -9,6 +9,9 @@
 --     push       If the credential may not list subscriptions
 --     backlog    If the queue is an archive
 --     unsampled  With "queues_history off".  A rule returns this as a third value.
+--
+-- A minor problem keeps its severity, on which older alert rules depend.  The tools and
+-- the current rules treat it as one level lower.
 
 local Rules = ...
 local Limits, Waits = require('queue.limits'), require('retries.waits')
@@ -23,8 +26,11 @@ local OLD_AGE = 900
 local RECENT_EXPIRY = 7 * 86400
 local RECENT_EXIT = 600             -- of a Pub/Sub message after too many attempts
 local BRIEF_FAILURE = 3
+local BLOCKED_SCHEDULE = 3600       -- a long job on a short schedule is a way to run always
+local RECENT_LOST_RESULT = 3600
 
 local GROWING_MESSAGES = 5
+local FAILING_RETRIES, REPEATED_FAILURES = 5, 4
 local PROVEN_DELIVERIES = 10
 local UNITS = { { 86400, 'day' }, { 3600, 'hour' }, { 60, 'minute' } }
 
@@ -106,6 +112,39 @@ local function jobs_failing(queue)
 end
 
 
+local function is_one_job(queue)
+    return queue.backlog + queue.attempts.dead_lettered == 1
+           and queue.attempts.failed == queue.attempts.total
+end
+
+
+local function retries_failing(queue)
+    local count = not queue.push and queue.retrying >= FAILING_RETRIES
+                  and queue.repeated_failures(REPEATED_FAILURES) or 0
+
+    if count >= FAILING_RETRIES then
+        return format('At least %d waiting retries have each failed %d times or more.', count,
+                      REPEATED_FAILURES),
+               'Read their failure reasons.'
+    end
+end
+
+
+local function schedule_blocked(queue)
+    if queue.oldest_age < BLOCKED_SCHEDULE or queue.is_subscription then
+        return
+    end
+
+    local name, last_run = queue.blocked_schedule(BLOCKED_SCHEDULE)
+
+    if name then
+        return format('The schedule "%s" skips its runs, because its job from %s ago has not '
+                      .. 'finished.', name, duration(queue.now - last_run)),
+               'Find that job under the last run of the schedule. Fix it, or delete it.'
+    end
+end
+
+
 local function in_flight_limit(queue)
     local limit = queue.is_fifo and Limits.CAP_FIFO or Limits.CAP
 
@@ -123,6 +162,15 @@ local function full(queue)
                       plural(queue.max_backlog, 'message')),
                "Consume messages, or raise the queue's maximum backlog."
     end
+end
+
+
+-- The endpoint can be a customer's.
+local function has_paused_endpoint(queue)
+    local push = queue.push
+
+    return push and push.is_paused and push.paused_by ~= 'request'
+           and not match(push.url, '^location:')
 end
 
 
@@ -200,6 +248,19 @@ local function describe_backlog(queue, found, growth)
 end
 
 
+-- In a FIFO queue, a waiting retry blocks its group, and so counts as running.
+local function no_workers(queue)
+    if queue.visible > 0 and queue.ended_attempts == 0
+        and queue.in_flight <= (queue.is_fifo and 0 or queue.retrying)
+        and not (queue.push or queue.is_paused or queue.is_held_by_rate or queue.is_subscription)
+        and queue.sources == 0 and (queue.stayed_visible or has_waited(queue, GROWING_AGE))
+    then
+        return plural(queue.visible, 'message') .. ' waiting, and none is running.',
+               'Start a worker, or check its log, its project and its key.'
+    end
+end
+
+
 local function backlog_growing(queue, found)
     if queue.grown >= GROWING_MESSAGES and (queue.change_per_minute or 0) >= 0
         and has_waited(queue, GROWING_AGE)
@@ -213,6 +274,24 @@ end
 local function old_backlog(queue, found)
     if not found.backlog_growing and has_waited(queue, OLD_AGE) then
         return describe_backlog(queue, found, '')
+    end
+end
+
+
+local function drains_at_its_rate(queue)
+    return is_rate_limited(queue) and queue.grown < 0
+           and queue.oldest_age + queue.backlog * queue.grown_seconds / -queue.grown
+               < queue.retention
+end
+
+
+local function results_dropped(queue)
+    local age = queue.now - queue.last_unrecorded
+
+    if age < RECENT_LOST_RESULT then
+        return format("A finished job's record was not stored, most recently %s ago.",
+                      duration(age)),
+               'Free memory in Redis or the project, or return smaller results.'
     end
 end
 
@@ -247,18 +326,23 @@ end
 -- code, title, severity, rule and scope; the worst first
 Rules.LIST = {
     { 'deliveries_failing', 'Deliveries are failing', ERROR, deliveries_failing, 'push' },
-    { 'jobs_failing', 'Jobs are failing', ERROR, jobs_failing },
+    { 'jobs_failing', 'Jobs are failing', ERROR, jobs_failing, is_minor = is_one_job },
     { 'in_flight_limit', 'In-flight limit', ERROR, in_flight_limit },
-    { 'full', 'Full', ERROR, full },
+    { 'full', 'Full', ERROR, full, is_minor = has_paused_endpoint },
     { 'messages_dropped', 'Messages are dropped', ERROR, messages_dropped },
     { 'paused', 'Paused', WARNING, paused },
     { 'subscription_paused', 'Paused (subscription)', WARNING, subscription_paused,
       'push' },
     { 'dead_letters', 'Dead letters', WARNING, dead_letters },
+    { 'no_workers', 'No workers', WARNING, no_workers, 'backlog' },
+    { 'retries_failing', 'Retries are failing', WARNING, retries_failing },
+    { 'schedule_blocked', 'Schedule is blocked', WARNING, schedule_blocked },
     { 'backlog_growing', 'Backlog is growing', WARNING, backlog_growing, 'backlog' },
-    { 'old_backlog', 'Old backlog', WARNING, old_backlog, 'backlog' },
+    { 'old_backlog', 'Old backlog', WARNING, old_backlog, 'backlog',
+      is_minor = drains_at_its_rate },
     { 'expired', 'Expired messages', WARNING, expired, 'backlog' },
     { 'reports_dropped', 'Reports are dropped', WARNING, reports_dropped, 'push' },
+    { 'results_dropped', 'Results are dropped', WARNING, results_dropped },
     { 'retrying', 'Retrying', INFO, retrying },
     { 'rate_limited', 'Rate limited', INFO, rate_limited },
 }

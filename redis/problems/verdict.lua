@@ -21,7 +21,7 @@ function Verdict.append(reply, queue)
         if message then
             found[code], reply[count_at] = true, reply[count_at] + 1
             Lib.append(reply, code, title, severity, order, own_scope or scope or '',
-                       message, advice)
+                       message, advice, row.is_minor and row.is_minor(queue) and 1 or 0)
         end
     end
 

@@ -9,7 +9,8 @@
 --     singles      ids of individually tracked messages
 --     delayed      those of them that are in the delayed stream
 --     waits        those of them that may be in the index of waits
---     deliveries   their records by id, if the queue keeps finished jobs
+--     deliveries   their records by id, and an equivalent for each batch by token,
+--                  if the queue keeps finished jobs
 
 local AckStandard = ...
 local Lib, Batch = require('lib.lib'), require('queue.batch')
@@ -136,6 +137,10 @@ local function find_batched(queue, removal, receipts, cutoff, results)
         local rest = record
                      and (cut_range(queue, removal, record, list, cutoff, results)
                           or cut_ids(queue, removal, record, list, cutoff, results))
+
+        if record and removal.deliveries then
+            removal.deliveries[token] = ':1:0:' .. match(record, '^%d+')
+        end
 
         if rest and not find(rest, ' ', 1, true) then
             table_insert(removal.finished, token)
@@ -300,15 +305,17 @@ end
 
 -- remove() for a queue that keeps finished jobs.
 local function remove_and_record(queue, removal, receipts, results)
-    local ids = {}
+    local ids, deliveries = {}, removal.deliveries
 
     for _, receipt in ipairs(receipts) do
         for offset, id in ipairs((Receipt.ids_of(receipt.text))) do
-            ids[#ids + 1] = results[receipt.at + offset] == '1' and id or nil
+            if results[receipt.at + offset] == '1' then
+                ids[#ids + 1], deliveries[id] = id, deliveries[id] or deliveries[receipt.token]
+            end
         end
     end
 
-    local jobs = Finished.describe(queue, ids, Finished.ACKNOWLEDGED, nil, removal.deliveries)
+    local jobs = Finished.describe(queue, ids, Finished.ACKNOWLEDGED, nil, deliveries)
     local record = receipts.record or Finished.record
 
     remove(queue, removal)

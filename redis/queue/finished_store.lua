@@ -11,7 +11,8 @@
 -- nodes drop that member, and purge or delete a queue without these keys.  So the first
 -- two also have a deadline, and the other two can list records that are gone.
 --
--- The state field fd counts the records that were dropped early or not stored.
+-- The state field fd counts the records that were dropped early or not stored, and fz is
+-- the last time (s) at which one was not stored.
 
 local FinishedStore = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
@@ -29,6 +30,7 @@ local MAX_BYTES = 67108864
 local SHARE = 0.25              -- of the project's limit, and of maxmemory
 local CROWDED = 0.75            -- of maxmemory: from here, records grow only to
 local CROWDED_PART = 1 / 32     -- this part of their cap
+local RESERVE_SHARE = 0.02      -- of maxmemory: what all projects' records may take above 90%
 local READING_LIFETIME = 100    -- ms for which a reading of free memory is used
 local OVERHEAD = 300            -- bytes of a record's field and index entry
 local REPLY_OVERHEAD = 100
@@ -36,6 +38,8 @@ local ROUNDING = 1.25           -- worst case of the allocator's size classes
 local SLACK = 1 / 64            -- of the cap: freed in advance, so that few acks evict
 local MAX_SLACK = 32768         -- bytes
 local AGE_TOLERANCE = 1 / 16    -- between queues, so that a step removes many records
+local YOUNG = 60000             -- ms: a sender may still wait for such a record
+local SIZES_PAGE = '128'        -- queues that an eviction compares
 local STEP = 200                -- records removed together
 local MAX_STEPS = 25            -- per eviction
 local RENEWAL = 60000           -- ms between updates of the schedule and the deadline
@@ -45,6 +49,7 @@ local CROWDED_STEP = 1048576    -- bytes that one of them drops
 local TOTAL, REPLY = 'total', 'r'
 
 local renewed_at, remember_renewal = Lib.bounded_cache(2000)    -- by hash
+local searches, remember_search = Lib.bounded_cache(1000)       -- by root
 local read_at, free, maxmemory, reader = 0, 0, 0, nil
 
 
@@ -166,24 +171,69 @@ local function evict_step(store, finished_by, wanted)
 end
 
 
--- Drops a project's oldest records, in a bounded number of steps.  Returns the bytes freed.
-local function evict(root, wanted)
-    local freed, now = 0, Context.now()
+-- Returns the bytes by name, and their total.  Of very many queues, it reads the next page,
+-- the largest one so far, and the writer.
+local function read_sizes(root, search, writer)
+    local cursor, page = unpack(try('HSCAN', root .. ':fb', search.cursor, 'COUNT', SIZES_PAGE))
+    local sizes = Lib.by_name(page or {})
+
+    if cursor ~= '0' or search.cursor ~= '0' then
+        for _, name in pairs({ TOTAL, search.largest, writer }) do
+            sizes[name] = read_bytes(root, name)
+        end
+    end
+
+    local total = tonumber(sizes[TOTAL]) or 0
+
+    search.cursor, sizes[TOTAL] = cursor or '0', nil
+
+    return sizes, total
+end
+
+
+-- Returns the name of the store that must lose records, and their latest finish time.  That
+-- is the largest, unless a small burst would then evict its own results.
+local function choose_store(root, search, sizes, total)
+    local now, most = Context.now(), 0
+
+    for name, bytes in pairs(sizes) do
+        if (tonumber(bytes) or 0) > most then
+            search.largest, most = name, tonumber(bytes)
+        end
+    end
+
+    if most > 0 and (2 * most >= total
+        or now - (tonumber(try('ZSCORE', root .. ':fo', search.largest)) or 0) >= YOUNG)
+    then
+        return search.largest, 2 * now      -- also after the clock went back
+    end
+
+    local name, oldest, _, next_oldest = unpack(try('ZRANGE', root .. ':fo', '0', '1',
+                                                    'WITHSCORES'))
+
+    return name, name and max(tonumber(next_oldest) or now,
+                              oldest + math.abs(now - oldest) * AGE_TOLERANCE)
+end
+
+
+-- Drops a project's records, in a bounded number of steps.  Returns the bytes freed.
+-- The optional writer is the name of the store that needs the room.
+local function evict(root, wanted, writer)
+    local search = searches[root] or remember_search(root, { cursor = '0' })
+    local freed, sizes, total = 0, read_sizes(root, search, writer)
 
     for _ = 1, MAX_STEPS do
-        local name, oldest, _, next_oldest = unpack(try('ZRANGE', root .. ':fo', '0', '1',
-                                                        'WITHSCORES'))
+        local name, finished_by = choose_store(root, search, sizes, total - freed)
 
         if not name then
             break
         end
 
         local store = open(root, name)
-        local finished_by = max(tonumber(next_oldest) or now,
-                                oldest + math.abs(now - oldest) * AGE_TOLERANCE)
         local _, bytes = Report.attempt(evict_step, store, finished_by, wanted - freed)
 
-        freed = freed + (bytes or delete_all(store))
+        bytes = bytes or delete_all(store)
+        freed, sizes[name] = freed + bytes, (tonumber(sizes[name]) or 0) - bytes
 
         if freed >= wanted then
             break
@@ -265,13 +315,21 @@ local function capacity_for(root, bytes)
         return capacity
     end
 
-    return min(capacity, max(read_bytes(root, TOTAL),
-                             Admission.check_reserve(bytes) and 0 or capacity * CROWDED_PART))
+    local own, room = read_bytes(root, TOTAL), capacity * CROWDED_PART
+
+    if Admission.check_reserve(bytes) then
+        local others = max(0, Footprint.finished_total(Context.now()) - own)
+
+        room = min(room, maxmemory * RESERVE_SHARE - others)
+    end
+
+    return min(capacity, max(own, room))
 end
 
 
 -- Makes room, and returns what within() does.
-local function admit(root, all_records)
+local function admit(store, all_records)
+    local root = store.root
     local capacity = capacity_for(root, select(2, within(all_records, MAX_BYTES)))
     local records, bytes = within(all_records, capacity)
 
@@ -286,13 +344,13 @@ local function admit(root, all_records)
     end
 
     return within(records, max(0, bytes - excess)
-                           + evict(root, excess + min(capacity * SLACK, MAX_SLACK)))
+                           + evict(root, excess + min(capacity * SLACK, MAX_SLACK), store.name))
 end
 
 
 -- Returns how many records it stored.
 local function write(store, queue, all_records)
-    local records, bytes = admit(store.root, all_records)
+    local records, bytes = admit(store, all_records)
     local fields, members, score = {}, {}, Lib.text(-Context.now())
 
     if bytes == 0 then
@@ -346,6 +404,7 @@ function FinishedStore.add(queue, records)
 
     if stored ~= #records then
         count_dropped(queue, #records - (stored or 0))
+        try('HSET', queue.hot, 'fz', Lib.text(math.floor(Context.now() / 1000)))
         Report.notice(queue, 'has no memory for the records of finished jobs',
                       'a get of such a job returns 404')
     end

@@ -2,6 +2,8 @@
 -- message's attributes, the only place where older nodes accept more data.
 --
 -- Until then, a worker's reason is in the delivery's record: see token_field.lua.
+-- Its stack follows the escape \f, so that any version moves and deletes both.  nginx
+-- splits them.  All other escapes in a reason have the form \uXXXX.
 --
 -- A final push failure waits in root:dr:Q:TOKEN, for up to a day.
 
@@ -67,6 +69,20 @@ end
 
 
 Reason.UNKNOWN = Reason.pack(UNKNOWN)
+Reason.STACK = '\\f'
+
+
+local function without_stack(reason)
+    return sub(reason, 1, (find(reason, Reason.STACK, 1, true) or 0) - 1)
+end
+
+
+function Reason.attributes_without_stack(attributes)
+    local _, last = find(attributes, MEMBER, 1, true)
+    local stack = last and find(attributes, Reason.STACK, last, true)
+
+    return stack and sub(attributes, 1, stack - 1) .. '"}' or attributes
+end
 
 
 -- Whether a FIFO entry must be dead-lettered instead of redelivered.
@@ -189,7 +205,7 @@ function Reason.expiry_reason(plan, token, sent, size)
     -- A push failure is only a class and a status, which the error may repeat.
     if failure and last_error then
         earlier = find(last_error, LAST_ERROR .. Reason.unpack(failure), 1, true) and ''
-                  or earlier .. '.'
+                  or without_stack(earlier) .. '.'
     end
 
     local reason = EXPIRED .. earlier .. (last_error or '')

@@ -10,6 +10,8 @@
 -- trigger the audit.  It does not keep an idle project awake.
 
 local Audit = ...
+local Context = require('lib.context')
+local TokenField = require('queue.token_field')
 local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
 local Report, Key = require('lib.report'), require('queue.key')
 local Keys, Waits = require('queue.keys'), require('retries.waits')
@@ -20,7 +22,8 @@ local STEP = 100                -- records or index entries
 local FIFO_STEP = 20            -- groups, each of which can have many records
 
 
--- Returns the token field or record of each message, and its deadline.
+-- Returns the token field or record of each message, and its deadline.  Of a FIFO queue,
+-- it also returns the entries by id.
 local function read_deliveries(queue, ids)
     if not queue.fifo then
         return call('HMGET', queue[Key.deliveries], unpack(ids)),
@@ -44,7 +47,32 @@ local function read_deliveries(queue, ids)
         deadlines[index] = entries[id] and entries[id].moment
     end
 
-    return fields, deadlines
+    return fields, deadlines, entries
+end
+
+
+-- How many of the retries that are due last have failed so often.  Postponed ones do not count.
+function Audit.count_repeated(queue, sample, failures)
+    local ids, count = redis.pcall('ZRANGE', Waits.key(queue), -sample, -1), 0
+
+    if not ids[1] then
+        return 0
+    end
+
+    local fields, deadlines, entries = read_deliveries(queue, ids)
+
+    for index, id in ipairs(ids) do
+        local field = fields[index]
+        local score = field and Waits.score(field, tonumber(deadlines[index]) or 0, Context.now())
+
+        if score and score > 0 and field:sub(1, 1) ~= TokenField.NOBODY
+            and tonumber(entries and entries[id].count or match(field, ':(%d+):')) >= failures
+        then
+            count = count + 1
+        end
+    end
+
+    return count
 end
 
 

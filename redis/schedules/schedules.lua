@@ -10,9 +10,8 @@
 local Schedules = ...
 local Fifo, FifoRequests = require('fifo.fifo'), require('fifo.send_requests')
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Key, Queue = require('queue.key'), require('queue.queue')
-local SendStandard, Entry = require('queue.send_standard'), require('queue.entry')
-local Keys, Overrun = require('queue.keys'), require('queue.overrun')
+local Keys, Queue = require('queue.keys'), require('queue.queue')
+local SendStandard, LastRun = require('queue.send_standard'), require('schedules.last_run')
 local Report, ScheduleList = require('lib.report'), require('schedules.list')
 local ScheduleState = require('schedules.state')
 local call, concat = redis.call, table.concat
@@ -123,28 +122,13 @@ local function run_reply(outcome, state, namesake, previous)
 end
 
 
-local function is_in_queue(queue, message)
-    local generation, id, field = match(message, '^(%d+),([^,]+),?(.*)$')
-
-    if generation ~= queue.gen or Overrun.has_expired(queue, id) then
-        return false
-    end
-
-    if queue.fifo then
-        return call('HEXISTS', queue[Key.fifo_messages], field) == 1
-    end
-
-    local stream, stream_id = Entry.locate(queue, id)
-
-    return call('XRANGE', stream, stream_id, stream_id)[1] ~= nil
-end
-
-
 -- Returns the message part of the state, or nothing and an error.
 local function send_run(queue, args)
     local sequence = args.group == '' and SendStandard or FifoRequests
     local words, problem = sequence.run_alone(queue.root, args.ref, {
         longest = args.length, is_original = true,
+        -- As in an import, the runs continue if the queue's priorities are turned off.
+        priority = ScheduleList.has_priority(args.attributes) and 'imported',
         messages = { { group = args.group, body = args.body,
                        attributes = args.attributes } }
     })
@@ -202,7 +186,7 @@ Schedules.schedule_send = Queue.with_settings(function(_, args, queue,
     elseif args.catch_up > 0 and now - args.run > args.catch_up then
         outcome = TOO_LATE
 
-    elseif not (args.skip_overlap and is_in_queue(queue, state.message)) then
+    elseif not (args.skip_overlap and LastRun.is_in_queue(queue, state)) then
         local message, problem = send_run(queue, args)
 
         if not message then
@@ -220,6 +204,38 @@ Schedules.schedule_send = Queue.with_settings(function(_, args, queue,
     save(queue, args, state)
 
     return run_reply(outcome, state, namesake, previous)
+end)
+
+
+-- schedule_run_now: sends an extra run, which becomes the last one and settles none.
+-- The outcome is NOT_DUE if the entry no longer exists.
+-- Errors and cost: those of schedule_send.
+Schedules.schedule_run_now = Queue.with_settings(function(_, args, queue, settings)
+    local field, now = (args.is_declared and DECLARED or STORED) .. args.name, ScheduleList.now()
+    local state = parse(call('HGET', queue.settings, field))
+
+    if args.is_declared then
+        args.after = now
+        state = register(queue, settings, args, state)
+    end
+
+    if not state then
+        return { NOT_DUE, '', 0 }
+
+    elseif args.skip_overlap and LastRun.is_in_queue(queue, state) then
+        return { SKIPPED, LastRun.identify(queue, state) }
+    end
+
+    local message, problem = send_run(queue, args)
+
+    if not message then
+        return problem
+    end
+
+    state.message, state.last_run = message, now
+    ScheduleState.write(queue.settings, field, state, now)
+
+    return { SENT, LastRun.identify(queue, state) }
 end)
 
 
@@ -293,11 +309,11 @@ end
 
 
 -- Appends a SCHEDULE_STATE.
-local function append_state(reply, state)
+local function append_state(reply, queue, state)
     local through, gap_end = settled(state, ScheduleList.now())
 
     return Lib.append(reply, through, gap_end or 0, gap_end and settled(state, gap_end) or 0,
-                      state.last_run, state.due)
+                      state.last_run, state.due, (LastRun.identify(queue, state)))
 end
 
 
@@ -310,15 +326,15 @@ Schedules.schedule_get = Queue.with_settings(function(root, args, queue, setting
     local reply = { now, #args.names }
 
     for _, name in ipairs(args.names) do
-        append_state(reply, parse(call('HGET', queue.settings, DECLARED .. name))
-                            or ScheduleState.new(now))
+        append_state(reply, queue, parse(call('HGET', queue.settings, DECLARED .. name))
+                                   or ScheduleState.new(now))
     end
 
     for _, name in ipairs(ScheduleList.names(settings)) do
         local entry, state = ScheduleList.read(queue.settings, name)
 
         if entry then
-            ScheduleList.append(append_state(reply, state), entry)
+            ScheduleList.append(append_state(reply, queue, state), entry)
         end
 
         -- The index may have been lost.

@@ -32,6 +32,8 @@ my %ALLOWED = (
         [1, 'Without root:dr:Q:TOKEN, a dead letter lacks a detail, as on a full Redis.'],
     'redis/queue/sqs_history.lua' =>
         [1, 'Without an exit record, a late DeleteMessage has no effect, as on a full Redis.'],
+    'redis/schedules/workers.lua' =>
+        [1, 'Without root:wk:Q, a worker is listed again at its next check-in.'],
 );
 
 my $EXPIRY = qr/(["'])(?:P?EXPIRE(?:AT)?|P?SETEX|GETEX|RESTORE|[PE]X(?:AT)?)\1/;

@@ -13,15 +13,15 @@ ngx_queues_api_metrics_problems(ngx_queues_api_samples_t *samples,
     ngx_uint_t              i;
     ngx_queues_api_label_t  labels[] = {
         names[0], names[1], resource, { "code", ngx_null_string },
-        { "severity", ngx_null_string }
+        { "severity", ngx_null_string }, { "minor", ngx_string("true") }
     };
 
     for (i = 0; i < problems->nelts; i++) {
         labels[3].value = problems->elts[i].code;
         labels[4].value = ngx_queues_api_severities[problems->elts[i].severity];
 
-        ngx_queues_api_sample(&samples[NGX_QUEUES_API_PROBLEM], NULL, labels, 5,
-                              1);
+        ngx_queues_api_sample(&samples[NGX_QUEUES_API_PROBLEM], NULL, labels,
+                              problems->elts[i].is_minor ? 6 : 5, 1);
     }
 }
 

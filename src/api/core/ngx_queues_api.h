@@ -55,6 +55,7 @@ typedef enum {
     NGX_QUEUES_API_REPLY_TOO_LARGE,
 
     NGX_QUEUES_API_GATE_NOT_FOUND,
+    NGX_QUEUES_API_SCHEDULE_NOT_FOUND,
     NGX_QUEUES_API_NERRORS
 } ngx_queues_api_error_e;
 

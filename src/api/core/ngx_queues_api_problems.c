@@ -7,7 +7,8 @@
 #define NGX_QUEUES_PROBLEM_LAST   99
 
 #define ngx_queues_problem_rank(problem)                                      \
-    ((problem)->severity * (NGX_QUEUES_PROBLEM_LAST + 1) + (problem)->order)
+    (((problem)->severity + (problem)->is_minor)                              \
+     * (NGX_QUEUES_PROBLEM_LAST + 1) + (problem)->order)
 
 #define ngx_queues_problem(code_, title_, SEVERITY, ORDER, message_, advice_) \
     { .code = ngx_string(code_), .title = ngx_string(title_),                 \
@@ -136,6 +137,23 @@ ngx_queues_api_problem_add_traffic(ngx_queues_api_problems_t *problems,
 }
 
 
+static ngx_uint_t
+ngx_queues_api_verdict_is_full(ngx_queues_store_verdict_t *verdict)
+{
+    ngx_queues_store_problem_t *stored = verdict->problems.elts;
+
+    ngx_uint_t  i;
+
+    for (i = 0; i < verdict->problems.nelts; i++) {
+        if (ngx_queues_text_is(&stored[i].code, "full")) {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
 static void
 ngx_queues_api_problem_add_sends(ngx_queues_conf_main_t *qmcf,
     ngx_queues_api_checked_t *queue, ngx_queues_api_problems_t *problems)
@@ -169,6 +187,15 @@ ngx_queues_api_problem_add_sends(ngx_queues_conf_main_t *qmcf,
             state = queue->totals->sent
                     ? NGX_QUEUES_SERIES_QUIET
                     : ngx_min(state, NGX_QUEUES_SERIES_SOME_FAILED);
+        }
+
+        /* "full" already reports these rejections, and can be minor */
+
+        if (state == NGX_QUEUES_SERIES_FAILING
+            && traffic.series.cause == NGX_QUEUES_CAUSE_QUEUE_FULL
+            && ngx_queues_api_verdict_is_full(queue->verdict))
+        {
+            continue;
         }
 
         if (state > worst) {
@@ -290,6 +317,11 @@ ngx_queues_api_problems_write(ngx_queues_json_t *out,
         ngx_queues_json_uint(out, "rank", ngx_queues_problem_rank(problem));
         ngx_queues_json_string(out, "message", &problem->message);
         ngx_queues_json_string(out, "advice", &problem->advice);
+
+        if (problem->is_minor) {
+            ngx_queues_json_bool(out, "minor", 1);
+        }
+
         ngx_queues_json_end_object(out);
     }
 

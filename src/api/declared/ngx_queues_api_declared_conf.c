@@ -369,6 +369,12 @@ ngx_queues_api_declared_groups(ngx_queues_api_declared_t *declared)
                "queue";
     }
 
+    if (declared->settings.finished_bodies == 1
+        && declared->settings.finished_retention <= 0)
+    {
+        return "\"finished_bodies=on\" needs \"finished_retention=\"";
+    }
+
     /* a stored limit would make Redis reject the update */
 
     if (declared->settings.fair_groups == 0) {

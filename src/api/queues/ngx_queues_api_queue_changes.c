@@ -62,17 +62,10 @@ ngx_queues_api_answer_change(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_queues_api_change_t *change = api->data;     /* NULL for a pause */
     ngx_queues_store_queue_t *queue = result->reply;
 
-    ngx_str_t          rest, field = ngx_null_string;
     ngx_queues_json_t  out;
 
-    if (result->code == NGX_QUEUES_STORE_BAD_SCHEDULE) {
-        rest = result->detail;
-
-        (void) ngx_queues_base_word(&rest, '"', &field);
-        (void) ngx_queues_base_word(&rest, '"', &field);
-
-        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field, "%V",
-                             &result->detail);
+    if (change && result->code == NGX_QUEUES_STORE_BAD_SCHEDULE) {
+        ngx_queues_api_scheduler->reject(api, &change->schedules, result->detail);
         return;
     }
 

@@ -96,6 +96,13 @@ ngx_queues_api_purge(ngx_queues_api_t *api)
 }
 
 
+static void
+ngx_queues_api_run_schedule(ngx_queues_api_t *api)
+{
+    ngx_queues_api_scheduler->run_now(api);
+}
+
+
 const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
 
     { NGX_HTTP_POST,
@@ -186,6 +193,13 @@ const ngx_queues_api_route_t  ngx_queues_api_queues_routes[] = {
       NGX_QUEUES_API_BODY,
       NGX_QUEUES_API_SMALL_BODY,
       .start = ngx_queues_api_run_now },
+
+    { NGX_HTTP_POST,
+      ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/schedules/{schedule}/run-now"),
+      ngx_string("RunScheduleNow"),
+      NGX_QUEUES_CONF_CONTROL|NGX_QUEUES_API_BULK,
+      ngx_string("queues.redrive"),
+      .start = ngx_queues_api_run_schedule },
 
     { NGX_HTTP_POST,
       ngx_string(NGX_QUEUES_API_QUEUE "/{queue}/messages/delete"),

@@ -39,7 +39,9 @@ ngx_queues_api_schedules_start(ngx_cycle_t *cycle, ngx_queues_conf_main_t *qmcf)
         ngx_queues_api_entries_admit,
         ngx_queues_api_entries_changed,
         ngx_queues_api_schedules_respond,
-        ngx_queues_api_schedules_list
+        ngx_queues_api_schedules_list,
+        ngx_queues_api_entries_reject,
+        ngx_queues_api_schedules_run_now
     };
 
     ngx_queues_api_scheduler = &scheduler;

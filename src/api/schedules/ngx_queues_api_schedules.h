@@ -40,6 +40,7 @@ typedef struct {
     ngx_queues_api_runner_t      runner;
     ngx_queues_api_declared_t   *declared;
     ngx_queues_api_address_t     address;
+    int64_t                      priority;
 
     ngx_event_t                  timer;
     int64_t                      redis_ms;       /* Redis's last known time */
@@ -68,9 +69,10 @@ ngx_int_t ngx_queues_api_schedules_check(ngx_conf_t *cf,
 void ngx_queues_api_schedules_start(ngx_cycle_t *cycle,
     ngx_queues_conf_main_t *qmcf);
 
-/* 1 if this node declares a schedule of that name for the queue. */
-ngx_uint_t ngx_queues_api_schedule_is_declared(ngx_queues_conf_main_t *qmcf,
-    ngx_str_t *root, ngx_str_t *queue_name, ngx_str_t *name);
+/* The schedule of that name that this node declares for the queue, or NULL. */
+ngx_queues_api_schedule_t *ngx_queues_api_schedule_declared(
+    ngx_queues_conf_main_t *qmcf, ngx_str_t *root, ngx_str_t *queue_name,
+    ngx_str_t *name);
 
 
 /* Sets the timing and the default body of a new definition. */
@@ -111,6 +113,9 @@ void ngx_queues_api_schedules_respond(ngx_queues_api_t *api, ngx_uint_t status,
 void ngx_queues_api_schedules_list(ngx_queues_api_t *api,
     ngx_queues_json_t *out, ngx_queues_store_queue_t *queues, ngx_uint_t n,
     ngx_queues_api_start_pt next);
+void ngx_queues_api_entries_reject(ngx_queues_api_t *api,
+    ngx_queues_list_t *entries, ngx_str_t error);
+void ngx_queues_api_schedules_run_now(ngx_queues_api_t *api);
 
 
 #pragma GCC visibility pop

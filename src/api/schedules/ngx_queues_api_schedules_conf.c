@@ -179,6 +179,9 @@ static const ngx_queues_param_t  ngx_queues_api_schedule_params[] = {
       ngx_queues_api_schedule_field(entry.group),
       .max = NGX_QUEUES_API_ID_MAX,
       .fix = "specify 1 to 128 printable ASCII characters" },
+    { "priority", ngx_queues_param_number,
+      ngx_queues_api_schedule_field(schedule.priority),
+      .max = NGX_QUEUES_API_PRIORITY_MAX },
     { "uri", ngx_queues_api_schedule_uri, ngx_queues_api_schedule_field(uri) },
     { "overlap", ngx_queues_param_word,
       ngx_queues_api_schedule_field(skip_overlap),
@@ -198,6 +201,7 @@ ngx_queues_api_schedule_message(ngx_conf_t *cf,
 {
     ngx_queues_schedule_entry_t *entry = &given->entry;
 
+    u_char             digit = (u_char) ('0' + given->schedule.priority);
     ngx_uint_t         i;
     ngx_queues_json_t  out;
 
@@ -215,6 +219,11 @@ ngx_queues_api_schedule_message(ngx_conf_t *cf,
     ngx_queues_json_init(&out, cf->pool, 128);
     ngx_queues_json_object(&out, NULL);
 
+    if (given->schedule.priority) {
+        ngx_queues_json_string(&out, NGX_QUEUES_API_PRIORITY_ATTRIBUTE,
+                               &(ngx_str_t) { 1, &digit });
+    }
+
     for (i = 0; i < given->nattributes; i++) {
         ngx_queues_json_key(&out, &given->attributes[i].name);
         ngx_queues_json_string(&out, NULL, &given->attributes[i].text);
@@ -230,8 +239,8 @@ ngx_queues_api_schedule_message(ngx_conf_t *cf,
 }
 
 
-ngx_uint_t
-ngx_queues_api_schedule_is_declared(ngx_queues_conf_main_t *qmcf,
+ngx_queues_api_schedule_t *
+ngx_queues_api_schedule_declared(ngx_queues_conf_main_t *qmcf,
     ngx_str_t *root, ngx_str_t *queue_name, ngx_str_t *name)
 {
     ngx_queues_api_schedule_t *schedule = qmcf->schedules.elts;
@@ -242,11 +251,11 @@ ngx_queues_api_schedule_is_declared(ngx_queues_conf_main_t *qmcf,
         if (ngx_queues_api_is_schedule_of(schedule, root, queue_name)
             && ngx_queues_same_name(&schedule->runner.call.entry.name, name))
         {
-            return 1;
+            return schedule;
         }
     }
 
-    return 0;
+    return NULL;
 }
 
 
@@ -332,6 +341,7 @@ ngx_queues_api_schedule_declare(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     }
 
     given.entry.name = args[1];
+    given.entry.is_declared = 1;
     given.entry.skip_overlap = given.skip_overlap;
 
     ngx_queues_api_schedule_complete(&given.entry);
@@ -365,6 +375,13 @@ ngx_queues_api_schedule_link(ngx_queues_conf_main_t *qmcf,
         && declared->settings.fair_groups != 1)
     {
         return NGX_QUEUES_API_GROUP_RULE;
+    }
+
+    if (schedule->priority
+        && (entry->group.len || declared->settings.priorities != 1))
+    {
+        return "\"priority=\" needs a queue with \"priorities=on\", and cannot "
+               "be combined with \"group_id=\"";
     }
 
     if (declared->settings.max_bytes >= 0

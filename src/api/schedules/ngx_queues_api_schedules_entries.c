@@ -243,8 +243,8 @@ ngx_queues_api_entries_offer(ngx_queues_api_timetable_t *project,
 
     /* the declared schedule runs instead, and reports the clash */
 
-    if (ngx_queues_api_schedule_is_declared(qmcf, root, &claim->queue_name,
-                                            &claim->entry.name))
+    if (ngx_queues_api_schedule_declared(qmcf, root, &claim->queue_name,
+                                         &claim->entry.name))
     {
         runner->call.next_run = ngx_queues_base_cron_next(&runner->cron, now);
 

@@ -1,5 +1,5 @@
 
-/* Reads "schedules" in a queue's create or update request. */
+/* Reads "schedules" in a queue's create or update, or in a worker's check-in. */
 
 #include "ngx_queues_api_schedules.h"
 
@@ -123,11 +123,30 @@ ngx_queues_api_entry_overlap(ngx_queues_api_input_t *in, void *member)
 }
 
 
+static ngx_int_t
+ngx_queues_api_entry_priority(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_schedule_entry_t *entry = in->target;
+
+    ngx_queues_store_send_t  message = {
+        .attributes = entry->attributes, .group = entry->group
+    };
+
+    if (ngx_queues_api_read_priority(in, &message) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    entry->attributes = message.attributes;
+
+    return NGX_OK;
+}
+
+
 #define ngx_queues_api_entry_field(name, read, member, ...)                   \
     ngx_queues_api_field(name, ngx_queues_api_##read,                         \
                          ngx_queues_schedule_entry_t, member, __VA_ARGS__)
 
-/* "cron" and "timeZone" depend on "everySeconds" */
+/* "cron" and "timeZone" depend on "everySeconds", "priority" on the two above */
 
 static const ngx_queues_api_field_t  ngx_queues_api_entry_fields[] = {
     ngx_queues_api_entry_field("name", entry_name, name,
@@ -140,10 +159,20 @@ static const ngx_queues_api_field_t  ngx_queues_api_entry_fields[] = {
     ngx_queues_api_entry_field("body", entry_body, body),
     ngx_queues_api_entry_field("attributes", entry_attributes, attributes),
     ngx_queues_api_entry_field("groupId", read_fifo_id, group),
+    ngx_queues_api_entry_field("priority", entry_priority, attributes,
+                               .max = NGX_QUEUES_API_PRIORITY_MAX),
     ngx_queues_api_entry_field("overlap", entry_overlap, skip_overlap),
     ngx_queues_api_entry_field("catchUpSeconds", read_integer, catch_up,
                                .min = NGX_QUEUES_API_CATCH_UP_MIN,
                                .max = NGX_QUEUES_API_CATCH_UP_MAX),
+
+    /* a fetched list can be sent back */
+    ngx_queues_api_entry_field("declared", read_bool, is_declared),
+    { .name = ngx_string("overridden") },
+    { .name = ngx_string("nextRunAt") },
+    { .name = ngx_string("lastRunAt") },
+    { .name = ngx_string("lastMessageId") },
+    { .name = ngx_string("overdueSince") },
     ngx_queues_api_null_field
 };
 
@@ -165,33 +194,47 @@ ngx_queues_api_entries_read(ngx_queues_api_input_t *in, void *member)
 {
     ngx_queues_list_t *list = member;
 
+    ngx_uint_t                    n;
     ngx_queues_api_input_t        item;
     ngx_queues_base_json_iter_t   it;
     ngx_queues_schedule_entry_t  *entry, *other;
 
-    list->nelts = in->value.type == NGX_QUEUES_BASE_JSON_ARRAY
-                  ? ngx_queues_api_count_items(in) : NGX_MAX_INT_T_VALUE;
+    static const char  rule[] =
+        "must be an array of at most 100 schedules, or null";
 
-    if (list->nelts > NGX_QUEUES_STORE_SCHEDULES_MAX) {
-        return ngx_queues_api_reject(in, "must be an array of at most 100 "
-                                         "schedules, or null");
+    n = in->value.type == NGX_QUEUES_BASE_JSON_ARRAY
+        ? ngx_queues_api_count_items(in) : NGX_MAX_INT_T_VALUE;
+
+    /* a fetched list can have as many declared ones */
+
+    if (n / 2 > NGX_QUEUES_STORE_SCHEDULES_MAX) {
+        return ngx_queues_api_reject(in, rule);
     }
 
-    entry = ngx_queues_api_pcalloc(in->api, list->nelts * sizeof(*entry));
+    entry = ngx_queues_api_pcalloc(in->api, n * sizeof(*entry));
     if (entry == NULL) {
         return NGX_ERROR;
     }
 
+    *list = (ngx_queues_list_t) { entry, 0 };
+
     ngx_queues_api_items(in, &it, &item);
 
-    for (list->elts = entry;
-         ngx_queues_api_next_item(&it, &item) == NGX_OK;
-         entry++)
-    {
+    while (ngx_queues_api_next_item(&it, &item) == NGX_OK) {
+        *entry = (ngx_queues_schedule_entry_t) { .position = item.index };
+
         if (ngx_queues_api_read(&item, ngx_queues_api_entry_fields, entry)
             != NGX_OK)
         {
             return NGX_ERROR;
+        }
+
+        if (entry->is_declared) {
+            continue;
+        }
+
+        if (++list->nelts > NGX_QUEUES_STORE_SCHEDULES_MAX) {
+            return ngx_queues_api_reject(in, rule);
         }
 
         for (other = list->elts; other < entry; other++) {
@@ -201,7 +244,7 @@ ngx_queues_api_entries_read(ngx_queues_api_input_t *in, void *member)
             }
         }
 
-        ngx_queues_api_schedule_complete(entry);
+        ngx_queues_api_schedule_complete(entry++);
     }
 
     return NGX_OK;
@@ -226,13 +269,47 @@ ngx_queues_api_entries_admit(ngx_queues_api_t *api, ngx_queues_list_t *entries,
     }
 
     for (i = 0; i < entries->nelts; i++) {
-        if (ngx_queues_api_schedule_is_declared(api->qmcf, &api->root,
-                                                queue_name, &entry[i].name))
+        if (ngx_queues_api_schedule_declared(api->qmcf, &api->root,
+                                             queue_name, &entry[i].name))
         {
-            return ngx_queues_api_entry_name_taken(api, i, "is taken by a "
-                        "queues_schedule in nginx.conf; choose another name");
+            return ngx_queues_api_entry_name_taken(api, entry[i].position,
+                                  "is taken by a queues_schedule in nginx.conf; "
+                                  "choose another name");
         }
     }
 
     return NGX_OK;
+}
+
+
+/* The error is 'The field "NAME" RULE'.  Its index omits the declared entries. */
+
+void
+ngx_queues_api_entries_reject(ngx_queues_api_t *api, ngx_queues_list_t *entries,
+    ngx_str_t error)
+{
+    ngx_queues_schedule_entry_t *entry = entries->elts;
+
+    u_char     buf[NGX_QUEUES_API_FIELD_MAX];
+    uint64_t   index;
+    ngx_str_t  word, rest, field = ngx_null_string;
+
+    (void) ngx_queues_base_word(&error, '"', &word);
+    (void) ngx_queues_base_word(&error, '"', &field);
+
+    rest = field;
+
+    if (ngx_queues_base_word(&rest, '[', &word) == NGX_OK
+        && ngx_queues_base_word(&rest, ']', &word) == NGX_OK
+        && ngx_queues_base_decimal_parse(&word, &index) == NGX_OK
+        && index < entries->nelts)
+    {
+        field.data = buf;
+        field.len = ngx_snprintf(buf, sizeof(buf), "schedules[%ui]%V",
+                                 entry[index].position, &rest)
+                    - buf;
+    }
+
+    ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, &field,
+                         "The field \"%V\"%V", &field, &error);
 }

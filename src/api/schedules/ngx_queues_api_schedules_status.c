@@ -38,7 +38,7 @@ static void ngx_queues_api_schedules_step(ngx_queues_api_t *api);
 
 static void
 ngx_queues_api_schedules_timing(ngx_queues_json_t *out,
-    ngx_queues_schedule_entry_t *entry, ngx_uint_t is_declared)
+    ngx_queues_schedule_entry_t *entry)
 {
     static ngx_str_t  utc = ngx_string("UTC");
 
@@ -54,7 +54,30 @@ ngx_queues_api_schedules_timing(ngx_queues_json_t *out,
 
     ngx_queues_json_string(out, "timeZone", entry->time_zone.len
                                             ? &entry->time_zone : &utc);
-    ngx_queues_json_bool(out, "declared", is_declared);
+    ngx_queues_json_bool(out, "declared", entry->is_declared);
+}
+
+
+/* A priority is stored as the first attribute. */
+
+static void
+ngx_queues_api_schedules_attributes(ngx_queues_json_t *out, ngx_str_t *stored)
+{
+    static const char  start[] = "{\"" NGX_QUEUES_API_PRIORITY_ATTRIBUTE "\":\"";
+
+    size_t  digit = sizeof(start) - 1, others = 1;
+
+    if (stored->len > digit && ngx_strncmp(stored->data, start, digit) == 0) {
+        ngx_queues_json_int(out, "priority", stored->data[digit] - '0');
+        others = digit + sizeof("9\",") - 1;
+    }
+
+    if (stored->len > others + 1) {
+        ngx_queues_json_object(out, "attributes");
+        ngx_queues_json_raw(out, NULL, &(ngx_str_t) { stored->len - others - 1,
+                                                      stored->data + others });
+        ngx_queues_json_end_object(out);
+    }
 }
 
 
@@ -63,10 +86,7 @@ ngx_queues_api_schedules_options(ngx_queues_json_t *out,
     ngx_queues_schedule_entry_t *entry)
 {
     ngx_queues_json_escaped(out, "body", &entry->body);
-
-    if (entry->attributes.len) {
-        ngx_queues_json_raw(out, "attributes", &entry->attributes);
-    }
+    ngx_queues_api_schedules_attributes(out, &entry->attributes);
 
     if (entry->group.len) {
         ngx_queues_json_string(out, "groupId", &entry->group);
@@ -117,6 +137,10 @@ ngx_queues_api_schedules_runs(ngx_queues_json_t *out,
         ngx_queues_json_null(out, "lastRunAt");
     }
 
+    if (state->last_message.len) {
+        ngx_queues_json_string(out, "lastMessageId", &state->last_message);
+    }
+
     if (now - due <= NGX_QUEUES_API_OVERDUE) {
         return 0;
     }
@@ -143,7 +167,7 @@ ngx_queues_api_schedules_write(ngx_queues_api_t *api,
 
     for (i = 0; i < ctx->ndeclared && i < reply->schedules.nelts; i++) {
         ngx_queues_json_object(out, NULL);
-        ngx_queues_api_schedules_timing(out, &ctx->declared[i]->call.entry, 1);
+        ngx_queues_api_schedules_timing(out, &ctx->declared[i]->call.entry);
         (void) ngx_queues_api_schedules_runs(out, &ctx->declared[i]->cron,
                                              &states[i], reply->now);
         ngx_queues_json_end_object(out);
@@ -151,7 +175,7 @@ ngx_queues_api_schedules_write(ngx_queues_api_t *api,
 
     for (is_overdue = 0, i = 0; i < reply->entries.nelts; i++, stored++) {
         ngx_queues_json_object(out, NULL);
-        ngx_queues_api_schedules_timing(out, &stored->entry, 0);
+        ngx_queues_api_schedules_timing(out, &stored->entry);
 
         if (ctx->next == NULL) {
             ngx_queues_api_schedules_options(out, &stored->entry);
@@ -160,7 +184,7 @@ ngx_queues_api_schedules_write(ngx_queues_api_t *api,
         runs = ngx_queues_api_schedule_compile(api->qmcf, &stored->entry, &cron)
                == NGX_OK;
 
-        if (ngx_queues_api_schedule_is_declared(api->qmcf, &api->root,
+        if (ngx_queues_api_schedule_declared(api->qmcf, &api->root,
                                         &ctx->queue->name, &stored->entry.name))
         {
             ngx_queues_json_bool(out, "overridden", 1);

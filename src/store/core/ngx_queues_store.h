@@ -43,6 +43,7 @@ typedef enum {
     NGX_QUEUES_STORE_FIFO_GROUP_LIMIT,
     NGX_QUEUES_STORE_NO_PRIORITIES,      /* also send: the setting is off */
     NGX_QUEUES_STORE_NO_RECORDS,         /* also peek: likewise */
+    NGX_QUEUES_STORE_NO_BODIES,          /* settings: bodies without records */
     NGX_QUEUES_STORE_PACK,               /* send: never leaves src/store */
 
     /* create, update: there is none, is of the other kind, the queue itself */

@@ -41,6 +41,7 @@ static ngx_queues_store_error_t  ngx_queues_store_errors[] = {
     { ngx_string("NOTFAIR"), NGX_QUEUES_STORE_NOT_FAIR },
     { ngx_string("NOPRIORITY"), NGX_QUEUES_STORE_NO_PRIORITIES },
     { ngx_string("NORECORDS"), NGX_QUEUES_STORE_NO_RECORDS },
+    { ngx_string("NOBODIES"), NGX_QUEUES_STORE_NO_BODIES },
     { ngx_string("FIFOFAIR"), NGX_QUEUES_STORE_FIFO_FAIR },
     { ngx_string("FIFOLIMIT"), NGX_QUEUES_STORE_FIFO_GROUP_LIMIT },
     { ngx_string("PACK"), NGX_QUEUES_STORE_PACK },

@@ -10,6 +10,7 @@ static const ngx_queues_column_t  ngx_queues_store_problem_columns[] = {
     ngx_queues_column(ngx_queues_store_problem_t, scope, TEXT),
     ngx_queues_column(ngx_queues_store_problem_t, message, TEXT),
     ngx_queues_column(ngx_queues_store_problem_t, advice, TEXT),
+    ngx_queues_column(ngx_queues_store_problem_t, is_minor, FLAG),
     ngx_queues_null_column
 };
 

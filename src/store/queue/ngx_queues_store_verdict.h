@@ -24,6 +24,7 @@ typedef struct {
     ngx_str_t          scope;
     ngx_str_t          message;
     ngx_str_t          advice;
+    ngx_uint_t         is_minor;
 } ngx_queues_store_problem_t;
 
 

@@ -37,7 +37,8 @@ sub unusual_queue {
                    grep { $rows{$_} !~ /immutable|automatic/ } sort keys %rows),
                   cbd => 1, dlq => "q$dead", ret => 9000, rp => '5,60', pa => 1,
                   rl => '14,1,2',
-                  $kind eq 'fifo' ? (dd => 0, fg => 0, gl => 0, fr => 0, pr => 0) : (fg => 1, pr => 1));
+                  $kind eq 'fifo' ? (dd => 0, fg => 0, gl => 0, fr => 0, pr => 0, kb => 0)
+                                  : (fg => 1, pr => 1, kb => 1));
 
     f('sqs_update', 1, DeduplicationScope => $kind eq 'fifo' ? 'messageGroup' : '',
       0, "q$queue", %values);

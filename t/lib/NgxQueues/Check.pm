@@ -112,7 +112,8 @@ sub _project {
 
         if (!$gen || ($hot{s} =~ s/^([^:]*:){4}//r) ne
             join ':', ($fifo ? 'f' : 's') . $h{cbd},
-                 @h{qw(mrc dlq max delay vt wait)}, ($h{fr} ? 0 : '') . $h{ret}, @h{qw(id name)})
+                 @h{qw(mrc dlq max delay vt wait)}, ($h{fr} ? $h{kb} ? '00' : 0 : '') . $h{ret},
+                 @h{qw(id name)})
         {
             push @p, "$root: $q: s does not say what the settings do";
             next unless $gen;
@@ -255,20 +256,18 @@ sub _queue {
 }
 
 
-# Removes the counts that releases lack from a reply of queue_count, and returns
+# Removes the counts that early releases lack from a reply of queue_count, and returns
 # that of the waiting retries.
 sub _take_retrying {
     my ($count) = @_;
-    my $function = NgxQueues::Manifest::function('queue_count');
 
     # the reply of 0.5.0, which has no verdict
     return (splice @$count, -2)[0] if @$count == 39;
-    return if NgxQueues::Manifest::reply_problem($function, $count);
 
-    # the verdict and each of its problems have 7 elements
-    my $problems = NgxQueues::Manifest::named('queue_count', $count)->{problems};
+    # The verdict starts with the queue's id.  Its length and the number of settings vary.
+    my ($verdict) = grep { ($count->[$_] // '') eq $count->[0] } 39 .. $#$count;
 
-    return (splice @$count, -2 - 7 * (1 + @$problems))[0];
+    return $verdict && (splice @$count, $verdict - 2)[0];
 }
 
 

@@ -16,6 +16,8 @@ sub project {
         my %fields = @{ $redis->call('HGETALL', "$root:q:$id") };
         my $names = join ' ', sort split / /, $fields{sl} // '';
 
+        $known->{"$root:wk:$id"} = 1;
+
         for my $prefix ('e', 'r', $id) {
             my $found = join ' ', sort map { /^$prefix:(.*)/ } @planned, keys %fields;
 

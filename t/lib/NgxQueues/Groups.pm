@@ -122,7 +122,7 @@ sub records_of {
     do {
         ($cursor, my ($details, @reply)) = @{ f('peek', "q$queue", 'e', 100, $cursor) };
 
-        my @states = $details =~ /^\d+ (\w)/mg;
+        my @states = $details =~ /^\d+ ([ald])/mg;
 
         push @records, map { join ' ', (split /,/, $_->[5])[2], shift @states, $_->[3] }
                        messages_of(\@reply);

@@ -48,7 +48,7 @@ class Sender {
       const reuseUntil = body ? 0 : performance.now() + REUSE_SLOT_MS
       body ??= encode()
       if (this.#idempotency) headers ??= { "Idempotency-Key": randomUUID(), "Idempotency-Slot": freeSlots.pop() ?? randomUUID() }
-      const { messages } = await this.#remote.requestOrCreate("POST", path, body, { headers, expects: "messages" })
+      const { messages } = await this.#remote.withFeatures(() => this.#remote.requestOrCreate("POST", path, body, { headers, expects: "messages" }))
       if (headers && performance.now() < reuseUntil) freeSlots.push(headers["Idempotency-Slot"])
       return messages
     }, call)

@@ -11,12 +11,19 @@ const CHECK_MS = 60_000
 class Settings {
   #remote
   #handlers
+  #checkIn
+  /** @type {Promise<void> | undefined} */
+  #checking
   #checkAt = 0
   /** @type {string | null | undefined} The queue that has the settings, or null if it cannot be read. */
   #queueId
 
-  /** @param {import("./remote-queue").RemoteQueue} remote @param {Map<string, import("./handlers").Handler>} handlers */
-  constructor(remote, handlers) {
+  /**
+   * @param {import("./remote-queue").RemoteQueue} remote @param {Map<string, import("./handlers").Handler>} handlers
+   * @param {import("./check-in").CheckIn} checkIn
+   */
+  constructor(remote, handlers, checkIn) {
+    this.#checkIn = checkIn
     this.#remote = remote
     this.#handlers = handlers
   }
@@ -26,14 +33,18 @@ class Settings {
   }
 
   get areDue() {
-    return performance.now() >= this.#checkAt
+    return performance.now() >= this.#checkAt || !this.wereChecked
   }
 
   expire() {
     this.#checkAt = 0
   }
 
-  async check() {
+  check() {
+    return this.#checking ??= this.#check().finally(() => { this.#checking = undefined })
+  }
+
+  async #check() {
     const hasSettings = Object.keys(this.#remote.settings).length > 0
     this.#checkAt = hasSettings ? performance.now() + CHECK_MS : Infinity
     if (this.#queueId === null) return
@@ -42,16 +53,24 @@ class Settings {
     try {
       queue = await this.#remote.describe()
       if (queue.queueId === this.#queueId) return
-      const settings = { ...this.#remote.settings }
+      // A longer list of schedules does not fit into a full project, so the check-in offers it.
+      const { schedules, ...settings } = this.#remote.settings
       if (settings.retentionSeconds && settings.retentionSeconds < queue.retentionSeconds) {
         this.#warn(`a worker does not lower retentionSeconds from ${queue.retentionSeconds}; call configure() to do that`)
         delete settings.retentionSeconds
       }
-      queue = await this.#remote.update(queue, settings)
+      const before = queue
+      queue = await this.#remote.update(before, settings).catch((error) => {
+        // The stored schedules may need a former setting.
+        if (schedules === undefined || !failedWith(error, 400)) throw error
+        return this.#remote.update(before, { ...settings, schedules })
+      })
     } catch (error) {
       if (!failedWith(error, 403)) throw error
       if (hasSettings) this.#warn(`the settings were not applied: ${toError(error).message}`)
     }
+    this.#checkIn.restart()
+    await this.#checkIn.send()
     this.#queueId = queue?.queueId ?? null
     if (queue) this.#warnAboutPolicies(queue)
   }

@@ -6,10 +6,10 @@ from ._handlers import Job, current_job
 from ._queue import Queue
 from ._tasks import Task
 from ._types import (JobStatus, NewJob, QueueSettings, Schedule, SendOptions,
-                     SendResult)
+                     SendResult, WorkerStatus)
 from ._worker import Worker
 
 __all__ = ["Interrupted", "Job", "JobError", "JobStatus", "NewJob",
            "PermanentError", "Postpone", "Queue", "QueueSettings",
            "QueuesError", "Retry", "Schedule", "SendOptions", "SendResult",
-           "Task", "Worker", "current_job"]
+           "Task", "Worker", "WorkerStatus", "current_job"]

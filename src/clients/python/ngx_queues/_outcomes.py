@@ -2,6 +2,7 @@
 
 import dataclasses
 import pickle
+import re
 import traceback
 import types
 from collections.abc import Iterator
@@ -13,6 +14,12 @@ from ._http import encode
 Frame = tuple[str, str, str, int]  # module, file, function, line
 
 MAX_FRAMES = 100
+MAX_CAUSES = 2
+# Their frames would be in every stack.
+CALLERS = {f"{__package__}.{name}" for name in (
+    "_runner", "_serving", "_tasks", "django._attempts")}
+# The server keeps 1,900 bytes of a reason and its stack, with its causes.
+MAX_STACK_CHARACTERS = 1_700
 
 
 class HandlerTraceback(Exception):
@@ -27,6 +34,7 @@ class Outcome:
     result: str | None = None
     error: BaseException | None = None
     reason: str = ""
+    stack: str = ""
     is_permanent: bool = False
     postpone_seconds: int | None = None
     retry_seconds: int | None = None
@@ -55,6 +63,7 @@ class Outcome:
             text = ""
         outcome.error = error
         outcome.reason = type(error).__name__ + (text and f": {text}")
+        outcome.stack = _stack_of(error)
         return outcome
 
     # Pickling drops an exception's stack and causes, and can fail on either
@@ -91,6 +100,30 @@ def _frames_of(error: BaseException) -> list[Frame]:
              frame.f_code.co_name, max(line or 0, 0))
             for frame, line in traceback.walk_tb(error.__traceback__)
             ][-MAX_FRAMES:]
+
+
+def _stack_of(error: BaseException) -> str:
+    """It has no messages, because applications wrap an error to hide one."""
+    chain = [error]
+    while len(chain) <= MAX_CAUSES:
+        last = chain[-1]
+        cause = (last.__cause__ if last.__suppress_context__
+                 else last.__context__)
+        if cause is None or isinstance(cause, HandlerTraceback):
+            break
+        chain.append(cause)
+
+    lines = []
+    for each in chain:
+        room = MAX_STACK_CHARACTERS // len(chain)
+        if each is not error:
+            lines.append(f"caused by {type(each).__name__}")
+        for module, file, function, line in reversed(_frames_of(each)):
+            file = re.sub(r"^.*[/\\](site|dist)-packages[/\\]", "", file)
+            frame = f"at {function} ({file}:{line})"
+            if module not in CALLERS and (room := room - len(frame) - 1) >= 0:
+                lines.append(frame)
+    return "\n".join(lines)
 
 
 def _traceback_of(frames: list[Frame]) -> types.TracebackType | None:

@@ -14,7 +14,8 @@ from ._errors import (MAX_ATTEMPTS, JobError, QueuesError, check_integer,
 from ._http import RETRY_SECONDS, Client, Idempotency, Json, environment
 from ._messages import (MAX_BATCH, batches, camel_case, job_key, job_name,
                         new_message, snake_case)
-from ._types import JobStatus, NewJob, QueueSettings, SendOptions, SendResult
+from ._types import (JobStatus, NewJob, QueueSettings, SendOptions, SendResult,
+                     WorkerStatus)
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -26,6 +27,7 @@ ASYNC_WAIT_SECONDS = 2
 RESULT_PAUSE_SECONDS = 0.1  # a busy node ends a wait immediately
 MAX_BATCH_SIZE = 100
 MAX_MESSAGE_BYTES = 1024 * 1024
+SCHEDULE_STATE = ("nextRunAt", "lastRunAt", "lastMessageId", "overdueSince")
 NOT_FOUND = ("message_not_found", "queue_not_found")
 
 
@@ -157,6 +159,11 @@ class Queue:
         return self._request_creating(method, path, body,
                                       wait_seconds=MAX_WAIT_SECONDS) or None
 
+    def workers(self) -> list[WorkerStatus]:
+        """Returns the workers that have checked in during the last minute."""
+        response = self._request_found("GET", "/workers") or {"workers": []}
+        return list(snake_case(response)["workers"])
+
     def configure(self) -> None:
         """Applies the settings to the queue, and logs each change."""
         self._update(self._describe(), self._settings)
@@ -211,23 +218,66 @@ class Queue:
     def _send(self, body: Json, query: str = "",
               waited_seconds: float = 0) -> list[SendResult]:
         idempotency = Idempotency() if self._idempotency else None
-        response = self._request_creating(
-            "POST", f"/messages{query}", body, expects="messages",
-            idempotency=idempotency,
-            retry_seconds=self._retry_seconds - waited_seconds)
+        retry_seconds = self._retry_seconds - waited_seconds
+        enabled: list[Json] = []
+        while True:
+            try:
+                response = self._request_creating(
+                    "POST", f"/messages{query}", body, expects="messages",
+                    idempotency=idempotency, retry_seconds=retry_seconds)
+                break
+            except QueuesError as error:
+                feature = self._missing_feature(error)
+                if not feature or feature in enabled:
+                    raise
+                self._enable(feature, error, retry_seconds)
+                enabled.append(feature)
         if idempotency:
             idempotency.free_slot()
         return [cast(SendResult, snake_case(entry))
                 for entry in response["messages"]]
+
+    def _missing_feature(self, error: QueuesError) -> Json:
+        """An invalid value has the same field, but names no setting."""
+        field, names = error.field or "", []
+        if field.endswith("priority") and '"priorities"' in str(error):
+            names = ["priorities"]
+        elif field.endswith("groupId") and " fairGroups" in str(error):
+            names = ["fairGroups", "maxInFlightPerGroup"]
+        return {name: self._settings[name] for name in names
+                if self._settings.get(name)}
+
+    def _enable(self, feature: Json, rejection: QueuesError,
+                retry_seconds: float) -> None:
+        """A producer can start before the worker that applies a new setting."""
+        try:
+            self._request("PATCH", "", feature, retry_seconds=retry_seconds)
+        except QueuesError as error:
+            if is_temporary(error):
+                raise
+            if error.status == 403:
+                rejection.args = (
+                    f"{rejection} The queue does not have its settings yet; "
+                    "call configure() with queues.update.",)
+            raise rejection from None
+        log.info("Queue %s: a send needed and applied the settings %s",
+                 self.name, json.dumps(feature))
 
     def _get(self, id: str, seconds: float,
              retry_seconds: float) -> JobStatus | None:
         if not _is_message_id(id):
             return None
         wait_seconds = math.ceil(min(seconds, MAX_WAIT_SECONDS))
-        message = self._request_found(
-            "GET", f"/messages/{id}?waitSeconds={wait_seconds}",
-            wait_seconds=wait_seconds, retry_seconds=retry_seconds)
+        try:
+            message = self._request_found(
+                "GET", f"/messages/{id}?waitSeconds={wait_seconds}",
+                wait_seconds=wait_seconds, retry_seconds=retry_seconds)
+        except QueuesError as error:
+            if (error.field == "waitSeconds"
+                    and self._settings.get("finishedRetentionSeconds")):
+                error.args = (f"{error} The queue does not have that setting "
+                              "yet; call configure() first.",)
+            raise
         if message is None:
             return None
         job: Json = {**snake_case(message), "name": job_name(message)}
@@ -329,6 +379,6 @@ def _shown(queue: Json, name: str) -> str:
     value = queue.get(name)
     if name == "schedules":
         value = [{field: each for field, each in schedule.items()
-                  if field not in ("nextRunAt", "lastRunAt", "overdueSince")}
+                  if field not in SCHEDULE_STATE}
                  for schedule in value or []]
     return json.dumps(value)

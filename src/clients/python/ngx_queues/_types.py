@@ -34,6 +34,7 @@ class Schedule(TypedDict, total=False):
     body: str
     attributes: Mapping[str, str]
     group_id: str
+    priority: int
     overlap: Literal["allow", "skip"]
     catch_up_seconds: int
 
@@ -44,6 +45,7 @@ class QueueSettings(TypedDict, total=False):
     receive_wait_seconds: int
     retention_seconds: int
     finished_retention_seconds: int
+    finished_bodies: bool
     delay_seconds: int
     max_message_bytes: int
     max_backlog: int
@@ -118,6 +120,8 @@ class JobStatus(_Stored, total=False):
     result: Any
     progress: int
     last_failure: str
+    stack: str
+    run_milliseconds: int
     deliver_at: str
     first_received_at: str | None
     next_attempt_at: str
@@ -126,3 +130,12 @@ class JobStatus(_Stored, total=False):
     seq: str
     body: str
     reply: Reply
+
+
+class WorkerStatus(TypedDict):
+    worker_id: str
+    name: str
+    concurrency: int
+    running: int
+    first_seen_at: str
+    last_seen_at: str

@@ -110,8 +110,12 @@ class Backend(BaseTaskBackend):
         return worker
 
     def _queue(self, name: str) -> Queue:
-        settings = self.options.get("queues", {}).get(name, {})
-        return Queue(name, **QUEUE_DEFAULTS | settings)
+        settings = QUEUE_DEFAULTS | self.options.get("queues", {}).get(name, {})
+        if settings["priorities"] and settings.get("schedules"):
+            # Otherwise their runs would wait behind every task.
+            settings["schedules"] = [{"priority": DEFAULT_LEVEL, **each}
+                                     for each in settings["schedules"]]
+        return Queue(name, **settings)
 
     def _find(self, name: str, id: str) -> JobStatus | None:
         if not is_queue_name(name) or self._names and name not in self._names:

@@ -56,18 +56,19 @@ def stored_result(task: Task, id: str, job: JobStatus) -> TaskResult:
         failure = job["reply"]["body"]
         update(result, status=TaskResultStatus.FAILED)
     if failure:
-        result.errors.append(_error(failure, task.module_path))
+        result.errors.append(
+            _error(failure, job.get("stack", ""), task.module_path))
     return result
 
 
-def _error(failure: str, path: str) -> TaskError:
+def _error(failure: str, stack: str, path: str) -> TaskError:
     """Django imports the class, so only a built-in one is named."""
     reason = failure.split(f"{path}: ", 1)[-1]
     kind = getattr(builtins, reason.partition(":")[0], None)
     if not (isinstance(kind, type) and issubclass(kind, BaseException)):
         kind = Exception
     return TaskError(exception_class_path=f"builtins.{kind.__name__}",
-                     traceback=f"{reason}\n")
+                     traceback=f"{reason}\n{stack}".rstrip() + "\n")
 
 
 def _time(text: str | None) -> datetime.datetime | None:
