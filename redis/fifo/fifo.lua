@@ -207,8 +207,8 @@ end
 
 -- What one call changes at a FIFO queue, to be written at its end: how many
 -- messages it has (n), are in batches (nb), and in flight one by one (nf); the
--- first moment that came to be (soon); whether a group became ready; which ways
--- messages went (lost).  h is what the hot hash has: s, cur, t, nb, nf.
+-- first moment that came to be (soon); whether to wake receivers (ready); which
+-- ways messages went (lost).  h is what the hot hash has: s, cur, t, nb, nf.
 function Fifo.open_fifo(p, now, h)
     h = h or call('HMGET', p.hot, 's', 'cur', 't', 'nb', 'nf')
 
@@ -275,6 +275,9 @@ end
 function Fifo.stand(c, g, turn)
     local p = c.p
 
+    -- Also if it is delayed: waiting receivers have no timer for a group that was blocked.
+    c.ready = true
+
     if c.now < c.dl then
         local _, _, due = Fifo.head(Fifo.read_message(p, g, g.h) or '0-0::0::')
 
@@ -293,7 +296,6 @@ function Fifo.stand(c, g, turn)
 
     call('ZADD', p.o, Lib.text(turn), g.name)
     call('ZREM', p.k, g.name)
-    c.ready = true
 end
 
 

@@ -241,4 +241,25 @@ subtest 'the timer' => sub {
     is($looks->('a', ''), '100 100', 'a caller without a name keeps its own');
 };
 
+subtest 'a FIFO group whose next message is delayed' => sub {
+    for my $visibility (undef, 60) {
+        my $queue = create('q' . ++$serial, kind => 'fifo', delay => 1);
+
+        put_fifo($queue, 'group', 'first');
+        advance(1);
+
+        my (undef, $first) = take_fifo($queue, 1);
+        my @receipt = ($queue, 1, $first->{id}, token());
+
+        visibility(@receipt, $visibility) if $visibility;
+        put_fifo($queue, 'group', 'second');
+        cmp_ok(receive($queue, '20 a')->[3], '>=', 30_000, 'has no timer while it is blocked');
+        notified();
+        advance(0.4);
+        ack(@receipt);
+        is(notified(), 'all', 'so the ack wakes the long polls');
+        is(receive($queue, '20 a')->[3], 600, 'which learn the due time');
+    }
+};
+
 done_testing;
