@@ -8,24 +8,30 @@
 --     or keyed message, and the send time of a new one.
 --
 -- If a request takes an urgent message and leaves a first attempt waiting, the next
--- request reverses this order.  The state field ov then has the cursor, so that it lapses
--- when queue/receive_new.lua or an older node takes a new message.  The waiting
--- message's id would not do, because an expiry or a job key can keep changing it.
+-- request reverses this order.
 --
--- Half of the requests may be too few for a burst of expiring messages.  So those in the
--- last minute or tenth of their retention always go first, until a first attempt has
--- waited for half of the retention.
+-- A due message is late if it has waited for a tenth of the retention, or is in the last
+-- minute or tenth of it.  While one is, first attempts go by their send time, which is
+-- the order of expiry.  No index has that order, so it applies to the next due message,
+-- and to those that have used half of their retention.
 --
--- The state field xs is the due time up to which no expiring message is left.
+-- The state fields:
+--
+--     ov   The cursor, if the next request is reversed.  So that lapses when
+--          queue/receive_new.lua or an older node takes a new message.  The waiting
+--          message's id would not do: an expiry or a job key can keep changing it.
+--     xs   The due time up to which no expiring message is left
+--     xo   The id at which the search for the oldest due message continues
 
 local Merge = ...
 local Lib, Dead = require('lib.lib'), require('queue.dead')
+local Context, Entry = require('lib.context'), require('queue.entry')
 local Key, Selection = require('queue.key'), require('queue.selection')
 local call, floor, max, min = redis.call, math.floor, math.max, math.min
 
 local FIRST_PAGE = 2        -- Redis is slow to print scores, and often few are due
 local MAX_SKIPPED = 50      -- expired messages and dead letters per source
-local SEARCH_AHEAD = 20     -- due messages per receive, for expiring ones
+local SEARCH_AHEAD = 20     -- messages per receive and search, beyond those that it takes
 local LAST_CHANCE = 60000   -- ms
 
 local EMPTY = {}            -- a source without messages
@@ -111,8 +117,6 @@ local function find_expiring(queue, receive)
             found[1] and found[2] - 1 or min(page[#page] + 0, now - 1)))
     end
 
-    receive.met = found[1] and {}
-
     return new_source(receive, found)
 end
 
@@ -124,6 +128,7 @@ function Merge.open(queue, receive)
     receive.retries = new_source(receive, read_page(deadlines, 0, FIRST_PAGE), deadlines)
     receive.delayed = new_source(receive, read_page(delays, 0, FIRST_PAGE), delays)
     receive.expiring = receive.delayed.id and find_expiring(queue, receive) or EMPTY
+    receive.met = receive.delayed.id and {}
     receive.is_reversed = receive.overtaken_at == receive.state.cursor
 
     return receive.retries.time
@@ -152,9 +157,7 @@ local function take_delayed(queue, receive, id)
         receive.has_stale_times = true
     end
 
-    if receive.met then
-        receive.met[id] = true
-    end
+    receive.met[id] = true
 
     if receive.delayed.id == id then
         advance(receive, receive.delayed)
@@ -183,35 +186,88 @@ local function select_urgent(queue, receive)
 end
 
 
-local function select_first_attempts(queue, receive)
-    local delayed = receive.delayed
+-- Returns the due message that was sent first, if it has used half of its retention.  The
+-- search never goes back, because a message that falls due after that is an expiring one.
+local function find_oldest(queue, receive)
+    local half = floor(queue.ret / 2)
 
+    if receive.state.next_due - half > receive.now then     -- no message is that old
+        return
+    end
+
+    local search = receive.oldest or { id = receive.oldest_from or 'z0-0',
+                                       reads_left = receive.total + SEARCH_AHEAD }
+
+    receive.oldest = search
+
+    while search.reads_left > 0 and not Context.spent() do
+        if not receive.met[search.id] then
+            search.due = search.due or tonumber(call('ZSCORE', queue[Key.delays], search.id))
+
+            if search.due and search.due <= min(receive.now, Lib.sent(search.id) + half) then
+                return search.id
+            end
+        end
+
+        local stream, after = Entry.locate(queue, search.id)
+        local entry = call('XRANGE', stream, '(' .. after, Lib.text(receive.now - half),
+                           'COUNT', '1')[1]
+
+        if entry then
+            Context.spend(Entry.size(entry))
+            search.id, search.due = 'z' .. entry[1], nil
+        end
+
+        search.reads_left = entry and search.reads_left - 1 or 0
+    end
+end
+
+
+local function is_late(queue, receive, source)
+    local tenth = queue.ret / 10
+
+    return source.id and (receive.now - source.time > tenth
+        or Lib.sent(source.id) + queue.ret - receive.now <= max(LAST_CHANCE, tenth))
+end
+
+
+local function older(id, time, other_id)
+    if other_id and Lib.sent(other_id) < time then
+        return other_id, Lib.sent(other_id)
+    end
+
+    return id, time
+end
+
+
+-- Returns the next delayed or keyed message, and the time by which it goes.
+local function next_delayed(queue, receive)
+    local id, time = receive.delayed.id, receive.delayed.time
+
+    if id and (is_late(queue, receive, receive.delayed)
+               or is_late(queue, receive, receive.expiring))
+    then
+        -- A replacement or run-now can be ready before its send time, and keeps that place.
+        id, time = older(id, min(time, Lib.sent(id)), receive.expiring.id)
+        id, time = older(id, time, find_oldest(queue, receive))
+    end
+
+    return id, time
+end
+
+
+local function select_first_attempts(queue, receive)
     while receive.wanted > 0 do
-        if delayed.id
-            and not Selection.has_new_before(queue, receive, delayed.time, receive.room)
-        then
-            take_delayed(queue, receive, delayed.id)
+        local id, time = next_delayed(queue, receive)
+
+        if id and not Selection.has_new_before(queue, receive, time, receive.room) then
+            take_delayed(queue, receive, id)
 
         elseif Selection.next_new(queue, receive, receive.room) then
             Selection.take_new(queue, receive)
         else
             return
         end
-    end
-end
-
-
--- Selects the expiring messages that cannot wait for a reversed request.
-local function select_nearly_expired(queue, receive)
-    local expiring, delayed = receive.expiring, receive.delayed
-    local sent_by = receive.now - queue.ret + max(LAST_CHANCE, queue.ret / 10)
-    local half_ago = receive.now - queue.ret / 2
-
-    while receive.wanted > 0 and expiring.id and Lib.sent(expiring.id) <= sent_by
-        and not (delayed.id and delayed.time < half_ago)
-        and not Selection.has_new_before(queue, receive, half_ago, 1)
-    do
-        take_delayed(queue, receive, expiring.id)
     end
 end
 
@@ -246,7 +302,6 @@ function Merge.select(queue, receive)
     end
 
     if receive.is_reversed then
-        select_nearly_expired(queue, receive)
         select_first_attempts(queue, receive)
     end
 
@@ -257,13 +312,17 @@ function Merge.select(queue, receive)
 end
 
 
--- Adds the state field ov to receive.changes.  Returns the first due time of the
+-- Adds the state fields ov and xo to receive.changes.  Returns the first due time of the
 -- messages that are left, which is wrong if receive.has_stale_times is set.
 function Merge.close(receive)
     local cursor = receive.state.cursor
 
     if receive.is_reversed or receive.overtaken_at == cursor then
         Lib.append_pair(receive.changes, 'ov', receive.is_reversed and cursor or '')
+    end
+
+    if receive.oldest then
+        Lib.append_pair(receive.changes, 'xo', receive.oldest.id)
     end
 
     return Lib.earlier(receive.retries.time, receive.delayed.time)

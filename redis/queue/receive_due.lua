@@ -50,11 +50,11 @@ end
 -- Removes expired messages and splits batches that have timed out.  Afterwards,
 -- state.next_due is the next expiry.
 local function catch_up(queue, state, receive)
-    local now, fields = receive.now, call('HMGET', queue.hot, 'hx', 'ov', 'xs')
+    local now, fields = receive.now, call('HMGET', queue.hot, 'hx', 'ov', 'xs', 'xo')
     local has_timed_out = receive.batch_deadline and receive.batch_deadline <= now
 
-    state.next_due, receive.overtaken_at, receive.searched = fields[1] + 0, fields[2],
-                                                             fields[3]
+    state.next_due = fields[1] + 0
+    receive.overtaken_at, receive.searched, receive.oldest_from = unpack(fields, 2, 4)
 
     if now < state.next_due and not has_timed_out then
         return

@@ -85,7 +85,39 @@ subtest 'scheduled jobs in their last minute' => sub {
     advance(1000);
     plain_jobs($queue);
     advance(2600);
-    is(work($queue, 5), '_901 _1 _902 _2 _3', 'unless the others have waited for half of theirs');
+    is(work($queue, 5), '_901 _902 _1 _2 _3', 'also behind a long backlog');
+};
+
+# Returns a queue with a retention of an hour, in which two jobs have been due for so many
+# seconds.  The plain jobs were sent just before that, and then those of send_more($queue).
+
+sub due_for {
+    my ($seconds, $send_more, $scheduled) = @_;
+
+    my $queue = create('q' . serial(), ret => 3600);
+
+    send_to($queue, 3500, ('_999') x ($scheduled // 0));
+    advance(1);
+    send_to($queue, 1500, qw/_901 _902/);
+    advance(1498);
+    plain_jobs($queue);
+    advance(1);
+    $send_more->($queue) if $send_more;
+    advance(1 + $seconds);
+
+    return $queue;
+}
+
+subtest 'late jobs' => sub {
+    my $keyed_job = sub { send_keyed($_[0], 0, [qw/_4 rkey/]) };
+
+    is(work(due_for(359), 5), '_1 _2 _3 _901 _902', 'wait for a tenth of the retention');
+    is(work(due_for(361), 5), '_901 _902 _1 _2 _3', 'and then go by their send time');
+    is(work(due_for(361, $keyed_job), 6), '_901 _902 _1 _2 _3 _4', 'also behind a keyed job');
+    is(work(due_for(361, $keyed_job), 1, 10), '_901 _902 _1 _2 _3 _4', 'once each in a batch');
+    is(work(due_for(361, $keyed_job, 50), 6), '_1 _2 _901 _902 _3 _4',
+       'the search skips jobs that are not due, in bounded steps');
+    sound('the invariants hold');
 };
 
 subtest 'a new job behind keyed ones' => sub {
