@@ -5,15 +5,15 @@
 -- The state field gr is the time of the next repair, or the position of a running
 -- one: "slots CURSOR", "turns SCORE" or "parked SCORE".
 --
--- In steps of 100, a repair frees the slots whose message is not running,
--- indexes the orphans of z, and adds missing groups to o.
+-- In steps of 100, a repair frees the slots whose message is not running, deletes
+-- stale places, indexes the orphans of z, and adds missing groups to o.
 
 local GroupRepair = ...
 local Lib, Groups = require('lib.lib'), require('groups.groups')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Repair, Settings = require('queue.repair'), require('queue.settings')
 local Parking, Waits = require('groups.parking'), require('retries.waits')
-local Lifetime = require('lib.lifetime')
+local Lifetime, Places = require('lib.lifetime'), require('keyed.places')
 local call, find, match = redis.call, string.find, string.match
 
 local STEP = 100                -- slots or groups per call
@@ -65,6 +65,7 @@ local function free_leaked_slots(queue, cursor, now)
     end
 
     Waits.free_slots(queue, waiting)
+    Places.clean(queue, Lib.names(page[2]))
 
     return page[1] == '0' and 'turns -inf' or 'slots ' .. page[1]
 end
@@ -151,13 +152,19 @@ end
 
 -- Runs what is due, and returns when to come again, or nothing.
 function GroupRepair.tend(queue, now)
-    local options, position, next_due = unpack(call('HMGET', queue.hot, 'op', 'gr',
-                                                    't'))
+    local options, position, next_due, places_due = unpack(call('HMGET', queue.hot,
+                                                                'op', 'gr', 't', 'pd'))
     local limit = Settings.options(options).group_limit
+
+    -- Without receives, the places of deleted and expired messages would pile up.
+    if Places.restore(queue, places_due, limit, now) and tonumber(next_due) > 0 then
+        call('HSET', queue.hot, 't', '0')
+    end
+
     local has_more = limit and Parking.park(queue, limit, now, PARKED)
 
     if call('XLEN', queue[Key.delayed]) == 0 and not Groups.next_parked(queue, '-inf') then
-        Lifetime.delete(queue.root, queue[Key.turns], queue[Key.slots])
+        Lifetime.delete(queue.root, queue[Key.turns], queue[Key.slots], Places.due_key(queue))
 
         if tonumber(next_due) < 0 then
             call('HSET', queue.hot, 't', '0')

@@ -17,7 +17,7 @@ local Entry, Key = require('queue.entry'), require('queue.key')
 local Message, Moved = require('queue.message'), require('queue.moved')
 local Receipt, Totals = require('queue.receipt'), require('queue.totals')
 local Overrun = require('queue.overrun')
-local Finished = require('queue.finished')
+local Finished, Places = require('queue.finished'), require('keyed.places')
 local call, try, find = redis.call, redis.pcall, string.find
 
 KeyIndex.PREFIX = 'k:'          -- of its member in the maintenance schedule
@@ -159,7 +159,7 @@ end
 
 
 function KeyIndex.forget(queue)
-    Lifetime.delete(queue.root, KeyIndex.hash(queue))
+    Lifetime.delete(queue.root, KeyIndex.hash(queue), Places.due_key(queue))
     try('ZREM', Project.agenda(queue.root), KeyIndex.PREFIX .. suffix_of(queue))
 end
 

@@ -9,8 +9,7 @@
 --     i   The new message, which is imported, is stored without its key.
 
 local KeyedSend = ...
-local Context, Lib = require('lib.context'), require('lib.lib')
-local Key = require('queue.key')
+local Lib, Places = require('lib.lib'), require('keyed.places')
 local KeyIndex, Groups = require('keyed.index'), require('groups.groups')
 local gmatch, gsub = string.gmatch, string.gsub
 
@@ -20,6 +19,7 @@ local ATTRIBUTE = '"ezgh%.key":"[^"]*"'
 
 -- Charged to the project with the key: its entry, and the index of a delayed message.
 local ENTRY_BYTES = 356
+local PLACE_BYTES = 200         -- with a replacement: see keyed/places.lua
 
 
 -- Gives a send's messages their job_key and if_exists.  Returns false if the option
@@ -100,35 +100,16 @@ function KeyedSend.look_up(queue, messages)
         elseif key then
             holders[key], message.replaces = message, holder
             replaced[#replaced + 1] = holder or nil
-            bytes = bytes + #key + ENTRY_BYTES
+            bytes = bytes + #key + ENTRY_BYTES + (holder and PLACE_BYTES or 0)
         end
 
         fresh[#fresh + 1] = not message.kept and message or nil
     end
 
+    Places.read(queue, replaced)
+
     return { messages = messages, fresh = fresh, replaced = replaced, bytes = bytes,
              fields = fields }
-end
-
-
--- Returns the ready time that puts a message in the place of the one that it replaces,
--- if that one is visible.  Otherwise a key that is sent often would never reach the
--- front of a backlog.
-local function inherited_ready_time(queue, replaced)
-    local score, now = replaced.score, Context.now()
-
-    if not replaced.id then             -- a message of the same send
-        return replaced.ready_at
-    elseif score then
-        return score > 0 and score <= now and score
-    end
-
-    -- Its receive was undone, so it had reached the front.
-    local deadline = tonumber(redis.call('ZSCORE', queue[Key.deadlines], replaced.id))
-
-    return deadline and deadline <= now
-           and Lib.earlier(Lib.sent(replaced.id),
-                           Lib.first_score(queue[Key.delays], '(1')) - 1
 end
 
 
@@ -138,13 +119,18 @@ function KeyedSend.place(queue, messages, is_fair)
     local has_group = false
 
     for _, message in ipairs(messages) do
+        if message.replaces then
+            Places.inherit(queue, message, is_fair)
+
+            -- The lookup of a stored message has read Key.delays.
+            messages.is_index_checked = messages.is_index_checked or message.replaces.id
+        end
+
         if message.job_key and not message.delay then
             if is_fair and Groups.of(message.body, message.attributes) then
                 has_group = true
             else
                 message.delay = 0
-                message.ready_at = message.replaces and not is_fair
-                                   and inherited_ready_time(queue, message.replaces)
             end
         end
     end
@@ -176,6 +162,8 @@ function KeyedSend.remember(queue, keyed, fresh_ids)
 
     if replaced[1] then
         KeyIndex.drop(queue, replaced)
+        Places.drop(queue, keyed.replaced)
+        Places.write(queue, keyed.fresh)
     end
 
     KeyIndex.clean_after_send(queue, #fields / 2)

@@ -19,7 +19,8 @@
 --     o     sorted set: fair group that may deliver → its turn.  Group 0 is m
 --           and the due messages without a group.
 --     g     hash, if groups have a limit: group → the slots that it holds, and
---           the id of a running message → its group
+--           the id of a running message → its group.  In any queue, it also
+--           has the places of replacements: keyed/places.lua.
 --
 -- An id is the stream id "ms-seq", with the prefix "z" in the delayed stream.
 -- Ids never repeat, even if the clock goes back: a purge saves the highest one

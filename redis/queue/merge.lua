@@ -5,7 +5,8 @@
 --     have used over half of their retention while delayed, so they might not outlast
 --     a backlog.
 --  2. First attempts, by the time at which they became ready: the due time of a delayed
---     or keyed message, and the send time of a new one.
+--     or keyed message, and the send time of a new one.  A replacement inherits that
+--     time: see keyed/places.lua.
 --
 -- If a request takes an urgent message and leaves a first attempt waiting, the next
 -- request reverses this order.

@@ -14,7 +14,7 @@ local Repair, Reply = require('queue.repair'), require('queue.reply')
 local Selection, Settings = require('queue.selection'), require('queue.settings')
 local State, Totals = require('queue.state'), require('queue.totals')
 local Groups, Turns = require('groups.groups'), require('groups.turns')
-local Waits = require('retries.waits')
+local Places, Waits = require('keyed.places'), require('retries.waits')
 local append_pair, earlier, call, min = Lib.append_pair, Lib.earlier, redis.call, math.min
 
 local SWEPT = 50            -- expired messages per receive
@@ -47,16 +47,17 @@ local function first_batch_deadline(queue, state)
 end
 
 
--- Removes expired messages and splits batches that have timed out.  Afterwards,
--- state.next_due is the next expiry.
+-- Gives due replacements their places, removes expired messages and splits batches that
+-- have timed out.  Afterwards, state.next_due is the next expiry.
 local function catch_up(queue, state, receive)
-    local now, fields = receive.now, call('HMGET', queue.hot, 'hx', 'ov', 'xs', 'xo')
+    local now, fields = receive.now, call('HMGET', queue.hot, 'hx', 'ov', 'xs', 'xo', 'pd')
     local has_timed_out = receive.batch_deadline and receive.batch_deadline <= now
+    local has_restored = Places.restore(queue, fields[5], receive.group_limit, now)
 
     state.next_due = fields[1] + 0
     receive.overtaken_at, receive.searched, receive.oldest_from = unpack(fields, 2, 4)
 
-    if now < state.next_due and not has_timed_out then
+    if now < state.next_due and not (has_timed_out or has_restored and receive.group_limit) then
         return
     end
 

@@ -12,7 +12,7 @@ local WORK_PER_COST = 500           -- see Context.spend()
 
 local STANDARD_KEYS = { m = STREAM, z = STREAM, e = HASH, d = HASH,
                         y = SORTED_SET, b = SORTED_SET, f = SORTED_SET,
-                        rw = SORTED_SET, jk = HASH }
+                        rw = SORTED_SET, jk = HASH, jp = SORTED_SET, g = HASH }
 local FIFO_KEYS = { u = MESSAGE_HASH, g = HASH, e = HASH, d = HASH,
                     o = SORTED_SET, k = SORTED_SET, x = SORTED_SET,
                     y = SORTED_SET, b = SORTED_SET, f = SORTED_SET, rw = SORTED_SET }

@@ -508,10 +508,12 @@ sub drain {
 
     tend();
     die 'left: ' . counts($queue) . "\n" if counts($queue) ne '0 0 0';
-    die "slots have leaked\n" if $r->call('EXISTS', key('g', $queue, generation()));
+    die "slots have leaked\n"
+        if grep { !/\Ap/ } @{ $r->call('HKEYS', key('g', $queue, generation())) };
     pass_time(300);
     tend();
-    die "job keys have leaked\n" if $r->call('EXISTS', key('jk', $queue, generation()));
+    die "job keys or places have leaked\n"
+        if $r->call('EXISTS', map { key($_, $queue, generation()) } qw/jk jp g/);
 
     return;
 }

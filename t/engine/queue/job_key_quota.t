@@ -26,4 +26,9 @@ sub charge {
 cmp_ok(charge('rk') - charge(''), '>=', 356, "a key's entry is charged");
 is(charge('rk' . 'x' x 100) - charge('rk'), 125, "so is its length, plus the allocator's rounding");
 
+my $first = charge('rk');
+
+send_by('send_standard', 'njobs', 1, { job_keys => "rk\n" }, '"a"', '');
+is(charge('rk') - $first, 250, 'and the place of a replacement');
+
 done_testing;

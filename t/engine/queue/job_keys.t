@@ -101,8 +101,10 @@ subtest 'the place of a replacement' => sub {
     for (['a b c', 'that of a visible job', sub { replace($queue, 0, 'b') for 1, 2 }],
          ['a b c', 'also twice in one send', sub { replace($queue, 0, qw/b b/) }],
          ['a b c', 'or after an undone receive', sub { $undo->(); replace($queue, 0, 'a') }],
-         ['a c b', 'not with a delay', sub { replace($queue, 1, 'b') }],
-         ['a c b', 'nor that of a delayed job', sub { replace($queue, $_, 'b') for 60, 0 }])
+         ['a b c', 'or after a short delay', sub { replace($queue, 1, 'b') for 1, 2 }],
+         ['a c', 'but not during it', sub { replace($queue, 2, 'b') }],
+         ['a b c', 'unless it is cut short', sub { replace($queue, $_, 'b') for 900, 0 }],
+         ['a c b', 'a postponed job has none', sub { replace($queue, $_, 'b') for 901, 0 }])
     {
         my ($expected, $name, $steps) = @$_;
 

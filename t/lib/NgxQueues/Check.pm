@@ -192,7 +192,7 @@ sub _generation_keys {
     my ($known, $root, $q, $gen, $fifo, $hot) = @_;
 
     $known->{"$root:$_:$q:$gen"} = 1 for qw(y f d b e g o),
-        $fifo ? qw(rw u x k) : qw(rw m z jk);
+        $fifo ? qw(rw u x k) : qw(rw m z jk jp);
 
     for my $w ([ 'i', $hot->{dw} ], [ 'c', $hot->{cw} ]) {
         $known->{"$root:$w->[0]:$q:$_"} = 1

@@ -6,7 +6,7 @@ package NgxQueues::CheckLifetime;
 use strict;
 use warnings;
 
-my $TEMPORARY = qr/j:[0-9a-f]+ | w:\w+:[01] | r[ax]:.+ | (?:rw|jk|f[hx]|pg):\w+:\d+ | l[eij]:.+/x;
+my $TEMPORARY = qr/j:[0-9a-f]+ | w:\w+:[01] | r[ax]:.+ | (?:rw|j[kp]|f[hx]|pg):\w+:\d+ | l[eij]:.+/x;
 
 # Maintenance may be running, so one script reads both.
 my $IS_ENDLESS = <<'END';
