@@ -263,7 +263,8 @@ install-tools:
 # upgrade from that release, and t/compat itself from the first one.
 
 releases = $(foreach folder,$(sort $(dir $(filter t/compat/%,$(1)))), \
-    $(BUILD)/release$(addprefix -,$(word 3,$(subst /, ,$(folder))))/built)
+    $(BUILD)/release$(addprefix -,$(word 3,$(subst /, ,$(folder))))/built) \
+    $(if $(filter t/compat/0.6.0/order.t,$(1)),$(BUILD)/release-0.5.0/built)
 
 tools = $(if $(filter $(LONG_TESTS),$(1)),install-tools,$(if $(1),install-ci))
 needs = install-test $(call tools,$(filter $(TOOL_TESTS),$(1))) \
