@@ -68,7 +68,7 @@ LONG_TESTS := $(call tests, \
     fuzz/fuzz \
     gates/failover gates/redis \
     http/request_encoding \
-    packages/faults packages/python_versions \
+    packages/faults packages/python_versions packages/rollouts \
     pubsub/damage pubsub/errors pubsub/mask_subfields pubsub/memory \
     pubsub/oidc_config pubsub/php_requests pubsub/pull pubsub/push_oidc \
     pubsub/push_switch pubsub/subscriptions \
@@ -92,7 +92,7 @@ LONG_TESTS := $(call tests, \
 # Those that need programs which CI does not install
 
 LONG_TESTS += $(call tests, \
-    admin/prometheus admin/agreement admin/metrics_pages backlog/mount \
+    admin/prometheus admin/agreement admin/alerts admin/metrics_pages backlog/mount \
     docs/adoption docs/backup* docs/docs docs/examples docs/guides_* \
     docs/openapi enqueue/*client gates/apps* pubsub/*client pubsub/grpc_* \
     push/*client push/clients push/location_modules push/location_php \
@@ -110,10 +110,10 @@ LONG_TESTS += $(filter-out \
 
 # Before these, make installs other programs, such as Node.js and Python.
 
-TOOL_TESTS := $(call tests,admin/prometheus admin/agreement backlog/mount \
+TOOL_TESTS := $(call tests,admin/prometheus admin/agreement admin/alerts backlog/mount \
     compat/grpc compat/*/*package* dashboard/dashboard dashboard/site \
     docs/adoption docs/backup* docs/cli_docs docs/docs docs/examples docs/guides_* \
-    docs/harness docs/node docs/openapi docs/python docs/readme docs/run docs/shapes \
+    docs/flows docs/harness docs/node docs/openapi docs/python docs/readme docs/run docs/shapes \
     enqueue/*client gates/apps* packages/* \
     pubsub/*client pubsub/grpc_* pubsub/push_oidc \
     push/*client push/clients push/location_modules push/location_php \
@@ -161,6 +161,7 @@ release.cluster := $(call tests,admin/metrics admin/totals queues/fifo \
     pubsub/snapshots pubsub/grpc_calls push/location push/reports_nodes sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
     queues/job_keys queues/large_sends queues/groups replies/nodes replies/pull backlog/same_results \
+    queues/stacks schedule/check_ins packages/deploys \
     queues/stored_history queues/failing_jobs dashboard/dashboard gates/limits)
 
 # The further files start their own topology.

@@ -407,6 +407,53 @@ paths:
         4XX: {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/schedules/{schedule}/run-now:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+      - {name: schedule, in: path, required: true, schema: {type: string}}
+    post:
+      operationId: RunScheduleNow
+      summary: Send an extra run of a schedule
+      description: Also needs queues.messages.send.
+      x-permission: queues.redrive
+      responses:
+        '201':
+          description: Created
+          content: {application/json: {schema: {$ref: '#/components/schemas/SendResult'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/organizations/{org}/projects/{project}/queues/{queue}/workers:
+    parameters:
+      - $ref: '#/components/parameters/org'
+      - $ref: '#/components/parameters/project'
+      - $ref: '#/components/parameters/queue'
+    post:
+      operationId: CheckInWorker
+      summary: List a worker for 60 seconds, and offer its schedules
+      x-permission: queues.messages.receive
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/CheckInRequest'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/CheckInResult'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+    get:
+      operationId: ListWorkers
+      summary: List the workers that have checked in
+      x-permission: queues.get
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/WorkerList'}}}
+        4XX: {$ref: '#/components/responses/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/receipts/ack:
     post:
       operationId: AcknowledgeMessages
@@ -820,7 +867,7 @@ components:
           enum: [invalid_json, invalid_argument, unauthenticated, permission_denied, queue_not_found, subscription_not_found,
                  message_not_found, not_found, method_not_allowed, queue_exists, subscription_exists, queue_in_use,
                  idempotency_conflict, request_too_large, unsupported_media_type, rate_limited, queue_full,
-                 project_limit, failed_precondition, gate_not_found, internal, unavailable]
+                 project_limit, failed_precondition, gate_not_found, schedule_not_found, internal, unavailable]
         message: {type: string}
         field: {type: string, description: The path of the field that caused the error}
 
@@ -851,6 +898,7 @@ components:
           rank: {type: integer, description: 'For sorting: lower is worse. The values can change between versions.'}
           message: {type: string, description: 'Plain text, which can quote a sender or an endpoint'}
           advice: {type: string}
+          minor: {type: boolean, const: true, description: Present if the problem counts as one level less severe}
 
     Gate:
       type: object
@@ -947,6 +995,7 @@ components:
         maxBacklog: {type: integer, minimum: 0, maximum: 1000000000, description: 'Stored messages at which sends get 429 queue_full. 0: no limit'}
         deduplicationWindowSeconds: {type: integer, minimum: 0, maximum: 86400, description: 'How long a standard queue drops duplicates. 0: no window'}
         finishedRetentionSeconds: {type: integer, minimum: 0, maximum: 2592000, description: 'How long a standard queue keeps the records of finished jobs. A change applies to stored records too. 0: none'}
+        finishedBodies: {type: boolean, description: 'Whether the records of acknowledged jobs keep bodies of up to 16 KiB. Needs finishedRetentionSeconds'}
         contentBasedDeduplication: {type: boolean}
         fairGroups: {type: boolean, description: Message groups take turns. Standard queues only}
         maxInFlightPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 'Above 0, it turns fairGroups on. 0: no limit, which leaves fairGroups on'}
@@ -996,13 +1045,54 @@ components:
         body: {type: string, minLength: 1, description: 'Default: {}'}
         attributes: {type: object, maxProperties: 10, additionalProperties: {type: string}}
         groupId: {type: string, minLength: 1, maxLength: 128, description: 'Needs a FIFO queue or fairGroups. Default in a FIFO queue: the name'}
+        priority: {type: integer, minimum: 0, maximum: 9, description: As in a send}
         overlap: {type: string, enum: [allow, skip], description: 'Default: allow'}
         catchUpSeconds: {type: integer, minimum: 10, maximum: 31536000, description: 'How late a run may still be sent. Default: no limit'}
         declared: {type: boolean, readOnly: true, description: Whether it is a queues_schedule directive}
         overridden: {type: boolean, const: true, readOnly: true, description: Present if a declared schedule of the same name runs instead}
         nextRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: Null if it is overridden or this node lacks the time zone}
         lastRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: The last run that was sent}
+        lastMessageId: {type: string, format: uuid, readOnly: true, description: 'The message of that run, if there was one'}
         overdueSince: {type: string, format: date-time, readOnly: true, description: Present if an unsent run is over 10 seconds late}
+
+    CheckInRequest:
+      type: object
+      required: [workerId, name]
+      properties:
+        workerId: {type: string, pattern: '^[ -~]{1,128}$'}
+        name: {type: string, pattern: '^[ -~]{1,128}$'}
+        state: {type: string, enum: [starting, running, stopped], default: running}
+        concurrency: {type: integer, minimum: 0, maximum: 1000000}
+        running: {type: integer, minimum: 0, maximum: 1000000}
+        schedules:
+          type: [array, 'null']
+          maxItems: 100
+          description: Needs the permissions of an update. Stored if the worker is starting, or if the workers with the stored list have gone.
+          items: {$ref: '#/components/schemas/Schedule'}
+
+    CheckInResult:
+      type: object
+      required: [listed, schedulesChanged]
+      properties:
+        listed: {type: boolean, description: False if the worker has stopped or the list is full}
+        schedulesChanged: {type: boolean}
+
+    WorkerList:
+      type: object
+      required: [workers]
+      properties:
+        workers:
+          type: array
+          items:
+            type: object
+            required: [workerId, name, concurrency, running, firstSeenAt, lastSeenAt]
+            properties:
+              workerId: {type: string}
+              name: {type: string}
+              concurrency: {$ref: '#/components/schemas/Count'}
+              running: {$ref: '#/components/schemas/Count'}
+              firstSeenAt: {$ref: '#/components/schemas/Timestamp'}
+              lastSeenAt: {$ref: '#/components/schemas/Timestamp'}
 
     NewQueue:
       allOf: [{$ref: '#/components/schemas/QueueSettings'}]
@@ -1017,7 +1107,7 @@ components:
       type: object
       description: Get adds counts, totals, problems and schedules. List with view=full adds counts, totals, problems and subscription.
       required: [queueId, queue, name, kind, visibilityTimeoutSeconds, receiveWaitSeconds, retentionSeconds, delaySeconds,
-                 maxMessageBytes, maxBacklog, deduplicationWindowSeconds, finishedRetentionSeconds, contentBasedDeduplication,
+                 maxMessageBytes, maxBacklog, deduplicationWindowSeconds, finishedRetentionSeconds, finishedBodies, contentBasedDeduplication,
                  fairGroups, maxInFlightPerGroup, priorities, rateLimit, redrivePolicy, deadLettersOnExpiry, retryPolicy, state, createdAt, updatedAt]
       properties:
         queueId: {$ref: '#/components/schemas/Uuid'}
@@ -1142,7 +1232,7 @@ components:
           maxItems: 10
           items:
             type: object
-            description: A message as peek returns it. Its sentAt, firstReceivedAt, nextAttemptAt, lastFailure, progress, receiveCount, receiptHandle, seq and state are not restored. A message with bodyLost is rejected.
+            description: A message as peek returns it. Its sentAt, firstReceivedAt, nextAttemptAt, lastFailure, stack, progress, receiveCount, receiptHandle, seq and state are not restored. A message with bodyLost is rejected.
             required: [body]
             properties:
               body: {type: string}
@@ -1196,6 +1286,7 @@ components:
         deliverAt: {type: string, format: date-time, description: Only while the message is delayed}
         nextAttemptAt: {type: string, format: date-time, description: 'Peek and GetMessage, while the message waits for a retry'}
         lastFailure: {type: string, description: 'Peek and GetMessage, if the message has failed: "worker: REASON", "body_lost: CAUSE", "body_unreadable: CAUSE", or the class and status of a push failure'}
+        stack: {$ref: '#/components/schemas/FailureStack'}
         progress: {type: integer, minimum: 0, maximum: 100, description: 'Peek and GetMessage, if it was reported since the last receive'}
         firstReceivedAt: {type: [string, 'null'], format: date-time, description: Absent in webhooks}
         receiveCount: {$ref: '#/components/schemas/Count'}
@@ -1214,6 +1305,9 @@ components:
         finishedAt: {$ref: '#/components/schemas/Timestamp'}
         receiveCount: {$ref: '#/components/schemas/Count'}
         lastFailure: {type: string, description: The ezgh.deadLetterReason of a dead-lettered job}
+        stack: {$ref: '#/components/schemas/FailureStack'}
+        body: {type: string, description: 'With finishedBodies, of an acknowledged job'}
+        runMilliseconds: {type: integer, minimum: 0, description: 'The duration of the last attempt, if it was acknowledged or a worker reported its failure'}
         reply:
           type: object
           description: GetMessage only
@@ -1279,7 +1373,8 @@ components:
               receiptHandle: {type: string}
               visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
               reason: {$ref: '#/components/schemas/FailureReason'}
-              attempted: {type: boolean, description: 'False ends the delivery without using a receive, and excludes a reason'}
+              stack: {$ref: '#/components/schemas/FailureStack'}
+              attempted: {type: boolean, description: 'False ends the delivery without using a receive or counting a failure'}
               progress: {type: integer, minimum: 0, maximum: 100, description: 'A percentage. Not with a reason, or if attempted is false'}
 
     DeadLetterRequest:
@@ -1296,6 +1391,7 @@ components:
             properties:
               receiptHandle: {type: string}
               reason: {$ref: '#/components/schemas/FailureReason'}
+              stack: {$ref: '#/components/schemas/FailureStack'}
 
     ReplyRequest:
       type: object
@@ -1322,6 +1418,10 @@ components:
     FailureReason:
       type: string
       description: Why the delivery failed. Its first 1,024 bytes appear in lastFailure and ezgh.deadLetterReason.
+
+    FailureStack:
+      type: string
+      description: Where the job failed. A report needs a reason with it, and both are cut to 1,900 bytes together. Only GetMessage returns it.
 
     ReceiptResults:
       type: object

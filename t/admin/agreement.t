@@ -173,7 +173,7 @@ $pubsub->modify('nacks', 0, $pubsub->pull('nacks', 1)) for 1 .. 5;
 all_report('seven faults',
            [ 'p inbox signatures_rejected', 'tiny large project_full', 'p site application_failing',
              'p nacks messages_dropped', 'p stopped old_backlog', 'p pushed deliveries_failing',
-             'p failing jobs_failing' ], 'tiny - QueuesProjectMemoryHigh');
+             'p stopped no_workers', 'p failing jobs_failing' ], 'tiny - QueuesProjectMemoryHigh');
 like($cli->run('doctor')->{out}, qr{^error: project_full\n  "o/tiny"}m, 'doctor names the project');
 
 $server->redis->advance(600);

@@ -86,7 +86,7 @@ for my $kind (qw/standard fifo/) {
 
     call(POST => '/v1/receipts/visibility', { entries => [
         { receiptHandle => $handle, visibilityTimeoutSeconds => 60,
-          reason => 'slow', attempted => JSON::PP::true }] });
+          reason => 'slow', stack => 'at f', attempted => JSON::PP::true }] });
     call(GET => "$queue/messages?state=inFlight");
     call(POST => "$queue/messages/run-now",
          { messageIds => ['01999f3d-02b4-7c1d-8e2f-3a4b5c6d7e8f'] });
@@ -126,6 +126,10 @@ for my $kind (qw/standard fifo/) {
     call(POST => "$dead/messages/run-now", {});
     call(POST => "$dead/messages/delete", { messageIds => [$id] });
     call(PATCH => $queue, { retryPolicy => { delaysSeconds => [ (86_400) x 20 ] } });
+    call(POST => "$queue/workers", { workerId => '1', name => 'web', state => 'starting', concurrency => 2,
+                                     running => 1, schedules => [{ name => 'year', cron => '@yearly' }] });
+    call(POST => "$queue/schedules/$_/run-now") for qw/year none/;
+    call(GET => "$queue$_") for '/workers', '';
     call(GET => "$queue/history$_") for '', '?range=7d';
     call(POST => "$queue/$_") for qw/pause resume purge/;
     call(DELETE => $_) for $dead, ($subscription, $queue) x 2;

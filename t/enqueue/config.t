@@ -123,6 +123,7 @@ queues_queue o/p/q max_in_flight_per_group=10001;        a number of 0 to 10000
 queues_queue o/p/q fair_groups=off max_in_flight_per_group=1;  remove "fair_groups=off"
 queues_queue o/p/q fifo fair_groups=on;                  need a standard queue
 queues_queue o/p/q fifo priorities=on;                   need a standard queue
+queues_queue o/p/q finished_bodies=on;                   finished_retention=
 queues_queue o/p/q fifo finished_retention=1h;           need a standard queue
 queues_queue o/p/q.fifo max_in_flight_per_group=1;       need a standard queue
 queues_queue o/p/q push=app batch_size=2;                one message per request

@@ -101,6 +101,29 @@ fuzz_reason(ngx_str_t *attributes, ngx_uint_t is_stored)
 }
 
 
+/* Removing a stack keeps the text before it, and the end of the object. */
+
+static void
+fuzz_stack(ngx_str_t *attributes)
+{
+    ngx_str_t  rest = *attributes, stack = ngx_null_string;
+
+    fuzz_assert(ngx_queues_base_stack_split(NULL, &rest, &stack) == NGX_OK);
+
+    if (stack.data == NULL) {
+        fuzz_assert(fuzz_same(&rest, attributes));
+        return;
+    }
+
+    fuzz_assert(rest.len + stack.len + 2 == attributes->len);
+    fuzz_assert(memcmp(rest.data, attributes->data, rest.len - 2) == 0);
+    fuzz_assert(memcmp(rest.data + rest.len - 2, "\"}", 2) == 0);
+    fuzz_assert(memcmp(stack.data - 2, "\\f", 2) == 0);
+
+    free(rest.data);
+}
+
+
 /* Takes the input as it is, and as two lines: a value and a reason. */
 
 int
@@ -111,6 +134,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     text = fuzz_copy(data, size);
     fuzz_reason(&text, 0);
+    fuzz_stack(&text);
 
     for (p = text.data; p < text.data + size; p++) {
         *p = (*p == '"' || *p == '\0') ? '\'' : *p;
@@ -127,6 +151,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                          value.data, value.len ? "\"," : "", (int) rest.len,
                          rest.data);
     fuzz_reason(&stored, 1);
+    fuzz_stack(&stored);
 
     free(p);
     free(value.data);

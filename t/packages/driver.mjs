@@ -3,7 +3,10 @@
 import { existsSync, writeSync } from "node:fs"
 import { createInterface } from "node:readline"
 import { setTimeout as sleep } from "node:timers/promises"
-import { PermanentError, Postpone, Queue, Worker } from "../../src/clients/node/index.js"
+import checkIn from "../../src/clients/node/lib/check-in.js"
+
+checkIn.CHECK_IN_MS = Number(process.env.CHECK_IN_MS ?? checkIn.CHECK_IN_MS)
+const { PermanentError, Postpone, Queue, Worker } = await import("../../src/clients/node/index.js")
 
 /** @type {Record<string, Queue>} */
 const queues = {}
@@ -28,7 +31,7 @@ async function run(job) {
   }
   if (postpone !== undefined) throw new Postpone(postpone)
   if (permanent) throw new PermanentError(permanent)
-  if (fail && job.attempt <= failures) throw new Error(fail)
+  if (fail && job.attempt <= failures) throw new Error(fail, { cause: new TypeError("hidden") })
   if (notJson) return 1n
   return resultBytes ? "x".repeat(resultBytes) : result
 }

@@ -7,13 +7,16 @@ import os
 import threading
 import time
 
-from ngx_queues import PermanentError, Postpone, Queue, Worker
+from ngx_queues import PermanentError, Postpone, Queue, Worker, _check_in
 from ngx_queues._messages import camel_case, snake_case
 
 MODE = os.environ.get("PYTHON_MODE")
 
 if MODE == "serve":
     import asyncio  # slow
+
+if "CHECK_IN_MS" in os.environ:
+    _check_in.CHECK_IN_SECONDS = int(os.environ["CHECK_IN_MS"]) / 1000
 
 queues = {}
 worker = None
@@ -68,7 +71,7 @@ def finish(job, data):
     if "permanent" in data:
         raise PermanentError(data["permanent"])
     if "fail" in data and job.attempt <= data.get("failures", job.attempt):
-        raise RuntimeError(data["fail"])
+        raise RuntimeError(data["fail"]) from TypeError("hidden")
     if "notJson" in data:
         return object()
     if "resultBytes" in data:

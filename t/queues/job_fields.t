@@ -42,6 +42,25 @@ __DATA__
 [map { (main::invalid(@$_)) x 2 } [priorities => 'true or false'], [priorities => 'standard'],
      [finishedRetentionSeconds => '0 to 2592000'], [finishedRetentionSeconds => 'standard']]
 
+=== finishedBodies
+--- request eval
+[map { main::post('', qq{"name":"bodies","finishedBodies":$_}) }
+     1, 'true', 'true,"finishedRetentionSeconds":60']
+--- error_code eval
+[400, 400, 201]
+--- response_body_like eval
+[(map { main::invalid(finishedBodies => $_) } 'true or false', 'finishedRetentionSeconds'),
+ '"finishedBodies":true']
+
+=== a stack is text, beside a reason
+--- request eval
+[map { "POST /v1/receipts/dead-letter\n" . qq/{"entries":[{"receiptHandle":"x","stack":$_}]}/ }
+     '"at f"', '[],"reason":"r"', '"at f","reason":"r"']
+--- error_code eval
+[400, 400, 200]
+--- response_body_like eval
+[(main::invalid('entries[0].stack', 'reason')) x 2, 'receipt_handle_invalid']
+
 === invalid sends
 --- request eval
 [(map { main::post('/jobs/messages', qq{"body":"x",$_}) } '"priority":10', '"priority":"1"',

@@ -30,7 +30,7 @@ sub queue {
                qw/visibilityTimeoutSeconds receiveWaitSeconds retentionSeconds
                   delaySeconds maxMessageBytes maxBacklog
                   deduplicationWindowSeconds finishedRetentionSeconds/)
-        . ',"contentBasedDeduplication":false,"fairGroups":false,'
+        . ',"finishedBodies":false,"contentBasedDeduplication":false,"fairGroups":false,'
         . '"maxInFlightPerGroup":0,"priorities":false,"rateLimit":null,"redrivePolicy":null,'
         . '"deadLettersOnExpiry":false,"retryPolicy":null,"state":"active",'
         . "\"createdAt\":\"$time\",\"updatedAt\":\"$time\""

@@ -110,6 +110,8 @@ a o/p/q every=1s delay=1s;                      unknown parameter "delay="
 a o/p/q every=1s body=;                         empty parameter "body="
 a o/p/q every=1s time_zone=UTC;                 it needs "cron="
 a o/p/q every=1s overlap=replace;               allow or skip
+a o/p/q every=1s priority=3;                    priorities
+a o/p/q every=1s priority=x;                    priority=x
 a o/p/q every=1s group_id=g;                    needs a queue with "fifo"
 a o/p/f every=1s "group_id=a\tb";               printable ASCII
 a o/p/q every=1s "uri=/a b";                    percent-encoded path

@@ -35,6 +35,8 @@ my @invalid = (
     [qq{$timed,"attributes":{"ezgh.uri":"/"}}, 'attributes', 'ezgh'],
     [qq{$timed,"groupId":"g"}, 'groupId', 'fairGroups'],
     [qq{$timed,"groupId":"\\n"}, 'groupId', 'printable'],
+    [qq{$timed,"priority":3}, 'priority', 'priorities'],
+    [qq{$timed,"priority":-1}, 'priority', 'from 0'],
     [qq{$timed,"overlap":"no"}, 'overlap', 'skip'],
     [qq{$timed,"catchUpSeconds":9}, 'catchUpSeconds', '10 to 31536000'],
     [qq{$timed,"uri":"/"}, 'uri', 'Unknown'],

@@ -11,25 +11,24 @@ groups:
     rules:
       - alert: QueuesFailing
         expr: >
-          max by (organization, project, queue, gate, code) (
+          max by (organization, project, queue, gate, code, minor) (
             max_over_time(queues_problem{severity="error"}[1m]))
         for: 3m
         labels:
-          # The endpoint can be a customer's, and its messages wait.
-          severity: '{{ if eq $labels.code "deliveries_failing" }}warning{{ else }}critical{{ end }}'
+          # A failing endpoint can be a customer's, and its messages wait.
+          severity: '{{ if or $labels.minor (eq $labels.code "deliveries_failing") }}warning{{ else }}critical{{ end }}'
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}{{ $labels.gate }}: {{ $labels.code }}"
           description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
 
-      # A paused queue alerts only if messages wait in it. Denied senders
-      # leave their queue empty, so they always alert.
+      # A pause or a backlog alerts only while messages wait.
       - alert: QueuesNeedsAttention
         expr: >
           max by (organization, project, queue, gate, code) (
-            max_over_time(queues_problem{severity="warning", code!~"dead_letters|expired"}[3m]))
-          unless on (organization, project, queue) queues_queue_messages{state="visible"} == 0
-          or max by (organization, project, queue, code) (
-            max_over_time(queues_problem{code="senders_denied"}[3m]))
+            max_over_time(queues_problem{severity="warning", minor="", code!~"dead_letters|expired"}[3m]))
+          unless on (organization, project, queue, code) (
+            max_over_time(queues_problem{code=~"paused|subscription_paused|backlog_growing|old_backlog|no_workers"}[3m])
+            and on (organization, project, queue) queues_queue_messages{state="visible"} == 0)
         for: 10m
         labels:
           severity: warning
@@ -250,7 +249,8 @@ groups:
       - alert: QueuesSendsRejected
         expr: sum by (reason) (increase(queues_sends_rejected_total[5m])) > 0
         labels:
-          severity: critical
+          # QueuesFailing decides whether a full queue is critical.
+          severity: '{{ if eq $labels.reason "queue_full" }}warning{{ else }}critical{{ end }}'
         annotations:
           summary: "Sends are rejected for lack of space ({{ $labels.reason }})"
           description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit."

@@ -464,7 +464,7 @@ tests:
       - alertname: QueuesSendsRejected
         eval_time: 4m
         exp_alerts:
-          - exp_labels: { severity: critical, reason: queue_full }
+          - exp_labels: { severity: warning, reason: queue_full }
             exp_annotations:
               summary: Sends are rejected for lack of space (queue_full)
               description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit."
@@ -576,6 +576,32 @@ tests:
               description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
       - alertname: QueuesFailing
         eval_time: 11m
+
+  - name: a minor problem is one level lower, and an empty queue hides no other warning
+    interval: 1m
+    input_series:
+      - series: queues_problem{queue="one", code="jobs_failing", severity="error", minor="true"}
+        values: 1x20
+      - series: queues_problem{queue="mailing", code="old_backlog", severity="warning", minor="true"}
+        values: 1x20
+      - series: queues_problem{queue="empty", code="no_workers", severity="warning"}
+        values: 1x20
+      - series: queues_problem{queue="empty", code="retries_failing", severity="warning"}
+        values: 1x20
+      - series: queues_problem{queue="empty", code="unknown", severity="warning"}
+        values: 1x20
+      - series: queues_queue_messages{queue="empty", state="visible"}
+        values: 0x20
+      - series: queues_sends_rejected_total{reason="redis_full"}
+        values: 0+1x20
+    promql_expr_test:
+      - expr: max by (code, reason, severity) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{code="jobs_failing", severity="warning"}', value: 1 }
+          - { labels: '{code="retries_failing", severity="warning"}', value: 1 }
+          - { labels: '{code="unknown", severity="warning"}', value: 1 }
+          - { labels: '{reason="redis_full", severity="critical"}', value: 1 }
 
   - name: dead letters alert while new ones arrive
     interval: 1m

@@ -18,6 +18,8 @@ my $LIMIT = 1 << 20;
 sub total { return $r->call('HGET', "$root:fb", 'total') // 0 }
 sub record_keys { return scalar @{ $r->call('KEYS', "$root:f[hxbo]*") } }
 
+sub problems_of { return join ' ', map { $_->{code} } @{ count_of($_[0])->{problems} } }
+
 sub fresh_queue {
     my (@settings) = @_;
 
@@ -115,22 +117,23 @@ subtest 'a result expires with its record' => sub {
 subtest 'one cap for the project' => sub {
     local $NgxQueues::Functions::limit = $LIMIT;
 
-    my ($busy, $quiet) = (fresh_queue(), create('quiet', fr => 3600));
+    my ($busy, $quiet) = (fresh_queue(fr => 7200), create('quiet', fr => 7200));
 
     run_jobs($quiet, 5);
-    run_jobs($busy, 50) for 1 .. 10;
-
-    my ($recent) = run_jobs($quiet, 1);
-
-    run_jobs($busy, 50) for 1 .. 10;
-    is_deeply([records_of($quiet)], ["$recent->{id} a 1"], 'the oldest go first, in any queue');
+    run_jobs($busy, 50) for 1 .. 20;
+    is(scalar records_of($quiet), 5, "a busy queue leaves a quiet one's older records");
+    is(problems_of($busy), '', 'dropping old records is no problem');
     ok(total() <= $LIMIT / 4 && total() > $LIMIT / 5, 'they take a quarter of the limit');
     is(hot($busy, 'fd') + records_of($busy), 1000, 'the others are counted');
 
     my $before = total();
 
     is(reply_to($quiet, 'x' x 250_000, start_jobs($quiet, 1)), 1, 'a reply above the cap is acknowledged');
-    is(total() . ' ' . hot($quiet, 'fd'), "$before 6", 'and only its own record is dropped');
+    is(total() . ' ' . hot($quiet, 'fd'), "$before 1", 'and only its own record is dropped');
+    advance(3599);
+    is(problems_of($quiet), 'results_dropped', 'which is a problem');
+    advance(1);
+    is(problems_of($quiet), '', 'for an hour');
     delete $r->{damage};
     sound('consistent');
 
@@ -143,6 +146,70 @@ subtest 'one cap for the project' => sub {
 
     is(total(), 0, "records give way to messages: $sent were accepted");
     is(settle($busy, undef, receive_from($busy, 2)), '11', 'acks work in the full project');
+};
+
+subtest 'a burst does not evict its own results' => sub {
+    local $NgxQueues::Functions::limit = $LIMIT;
+
+    my ($burst, @others) = (fresh_queue(), map { create("q$_", fr => 3600) } 1 .. 12);
+
+    reply_to($_, 'x' x 5000, start_jobs($_, 3)) for @others;
+    advance(60);
+    reply_to($burst, 'x' x 8000, start_jobs($burst, 1)) for 1 .. 10;
+    is(scalar records_of($burst), 10, 'all are kept');
+    is(scalar records_of($others[0]), 0, 'the oldest have gone');
+};
+
+subtest 'more queues than an eviction compares' => sub {
+    local $NgxQueues::Functions::limit = 8 * $LIMIT;
+
+    my ($busy, @quiet) = (fresh_queue(), map { create("q$_", fr => 3600) } 1 .. 600);
+
+    run_jobs($_, 1) for @quiet;
+    advance(60);
+    reply_to($busy, 'x' x 100_000, start_jobs($busy, 1)) for 1 .. 30;
+    cmp_ok(hot($busy, 'fd'), '>', 10, 'the largest loses records');
+    is(scalar(grep { hot($_, 'fd') } @quiet), 0, 'and no other');
+};
+
+subtest 'above 90% of maxmemory' => sub {
+    my $queue = fresh_queue();
+
+    # The library remembers the project's size from before FLUSHALL.
+    run_jobs($queue, 1);
+    f('queue_update', "q$queue", fr => $_) for 0, 3600;
+
+    my @jobs = start_jobs($queue, 10);
+    my %others = map {
+        local $NgxQueues::Functions::root = "ngxq:{o/p$_}";
+
+        my $other = create('jobs', fr => 3600);
+
+        ($NgxQueues::Functions::root => [ $other, 'x' x 20_000, start_jobs($other, 10) ]);
+    } 1 .. 6;
+
+    $r->call(SETRANGE => 'filler', 20 << 20, 'x');
+
+    my $maxmemory = int(($r->call(qw/INFO memory/) =~ /used_memory:(\d+)/)[0] / 0.93);
+
+    $r->call(qw/CONFIG SET maxmemory/, $maxmemory);
+    advance(1);
+    reply_to($queue, 'ok', $_) for @jobs;
+
+    for my $project (keys %others) {
+        local $NgxQueues::Functions::root = $project;
+
+        advance(1);
+        reply_to(@{ $others{$project} });
+    }
+
+    $r->call(qw/CONFIG SET maxmemory 0/);
+    delete $r->{damage};
+
+    my $share = sum0(map { $r->call('HGET', "$_:fb", 'total') // 0 } $root, keys %others) / $maxmemory;
+
+    is(scalar records_of($queue), 10, 'ten small results are kept');
+    ok($share > 0.01 && $share <= 0.02, "all projects share 2%: $share");
 };
 
 subtest 'records leave an archive its share' => sub {

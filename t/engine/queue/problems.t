@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Functions;
+use NgxQueues::Groups 'send_keyed';
 use NgxQueues::Topics;
 
 NgxQueues::Functions::start();
@@ -16,6 +17,7 @@ my ($queue, $is_fifo, $groups);
 
 sub status { return named('queue_status', $_[0] // $queue)->{queues}[0] }
 sub codes { return join ' ', map { $_->{code} } @{ status(@_)->{problems} } }
+sub minor { return join ' ', map { $_->{code} } grep { $_->{is_minor} } @{ status()->{problems} } }
 sub first_message { return status(@_)->{problems}[0]{message} }
 
 sub maintain {
@@ -216,7 +218,7 @@ scenario 'a growing backlog' => sub {
     advance(10);
     is(codes(), '', 'the oldest has waited for 60 seconds');
     advance(1);
-    is(codes(), 'backlog_growing', 'and for 61');
+    is(codes(), 'no_workers backlog_growing', 'and for 61');
     is(status()->{has_trend}, 0, 'a rate needs a minute');
     minutes(1);
     is(status()->{trend}, 50, 'five per minute');
@@ -232,10 +234,9 @@ scenario 'a growing backlog' => sub {
 scenario 'an old backlog' => sub {
     add(1);
     advance(900);
-    is(codes(), '', '15 minutes');
+    is(codes(), 'no_workers', '15 minutes');
     advance(1);
-    is(codes(), 'old_backlog', 'more');
-    like(status()->{problems}[0]{advice}, qr/No job is running/, 'the workers have stopped');
+    is(codes(), 'no_workers old_backlog', 'more');
     fail_next(3600);
     add(1);
     advance(900);
@@ -247,6 +248,105 @@ scenario 'an old backlog' => sub {
     is(codes(), '', 'a retry counts from its due time');
     advance(1);
     is(codes(), 'old_backlog', 'for 15 minutes');
+    like(status()->{problems}[0]{advice}, qr/No job is running/, 'the workers have stopped');
+};
+
+scenario 'no workers' => sub {
+    succeed(1);
+    add(2);
+    minutes(5);
+    is(codes(), '', 'an attempt has ended in the last five minutes');
+    minutes(2);
+    is(codes(), 'no_workers', 'none has');
+    update(pa => 1);
+    is(codes(), 'paused', 'a pause explains that');
+    update(pa => 0);
+
+    my $id = receive();
+
+    is(codes(), '', 'a job runs');
+    f('report_failure', $queue, 1, token(), 7200, 'worker: no', $id);
+    minutes(7);
+    is(codes(), $is_fifo ? 'retrying' : 'no_workers retrying', 'its retry waits');
+
+    return if $is_fifo;
+
+    $queue = create('keyed');
+
+    for (1 .. 3) {
+        minutes(1);
+        send_keyed($queue, 0, [qw/_1 rkey/]);
+    }
+
+    is(codes(), 'no_workers', 'a job that is replaced every minute');
+};
+
+scenario 'a few jobs that always fail' => sub {
+    my $wait_after = sub {
+        my ($failures, $reason) = @_;
+
+        add(1);
+        fail_next(0) for 2 .. $failures;
+
+        my $id = receive();
+
+        f('report_failure', $queue, 1, token(), 7200, $reason // 'worker: secret', $id);
+        minutes(1);
+        succeed(10);
+    };
+
+    $wait_after->($_) for 4, 4, 4, 4, 3;
+    $wait_after->(6, '-');
+    is(codes(), 'retrying', 'four, beside one with three failures and a postponed one');
+    $wait_after->(4);
+    like(codes(), qr/^retries_failing/, 'five');
+    unlike(first_message(), qr/secret/, 'the message has no reason');
+};
+
+scenario 'a blocked schedule' => sub {
+    my $offer = sub {
+        advance($_[0]);
+        named('schedule_send', "q$queue", 'tick', 1, 1, now_s(), now_s() + 1, 0, 1, 1,
+              $is_fifo ? 'g' : '', 'x', '', 0, '');
+    };
+
+    named('schedule_check', "q$queue", 'tick', 1, 0);
+    $offer->(1);
+
+    my $id = receive();
+
+    $offer->(3599);
+    advance(1);
+    is(codes(), '', 'it has skipped a run within the hour');
+    $offer->(0);
+    like(codes() . first_message(), qr/^schedule_blocked.*"tick"/, 'and one after it');
+    ack($queue, 1, $id, token());
+    is(codes(), '', 'its job has left');
+};
+
+scenario 'one bad job is minor' => sub {
+    succeed(50);
+    minutes(7);
+    add(1);
+    fail_next($_) for 0, 0, 7200;
+    is(minor(), 'jobs_failing', 'three attempts of one job');
+    fail_jobs(1);
+    is(codes() . minor(), 'jobs_failing', 'a second job');
+};
+
+scenario 'a backlog that drains at its rate limit is minor' => sub {
+    update(rl => '1,60,1', ret => 3600);
+    add(40);
+
+    for (1 .. 17) {
+        minutes(1);
+        ack($queue, 1, receive(), token());
+        receive();
+    }
+
+    is(minor(), 'old_backlog', 'it will end within the retention');
+    update(ret => 2000);
+    like(codes() . ':' . minor(), qr/^old_backlog.*:\z/, 'it will not');
 };
 
 scenario 'running jobs' => sub {
@@ -265,7 +365,7 @@ scenario 'limits and a pause' => sub {
     add(2);
     is(codes(), '', 'below maxBacklog');
     add(1);
-    is(codes(), 'full', 'at it');
+    is(codes() . minor(), 'full', 'at it');
     receive() for 1, 2;
     advance(29);
     is(codes(), 'full rate_limited', 'a receive has waited');

@@ -112,8 +112,8 @@ sub _project {
 
         if (!$gen || ($hot{s} =~ s/^([^:]*:){4}//r) ne
             join ':', ($fifo ? 'f' : 's') . $h{cbd},
-                 @h{qw(mrc dlq max delay vt wait)}, ($h{fr} ? $h{kb} ? '00' : 0 : '') . $h{ret},
-                 @h{qw(id name)})
+                 @h{qw(mrc dlq max delay vt wait)},
+                 (!$h{fr} ? '' : ($h{kb} // 0) == 1 ? '00' : 0) . $h{ret}, @h{qw(id name)})
         {
             push @p, "$root: $q: s does not say what the settings do";
             next unless $gen;

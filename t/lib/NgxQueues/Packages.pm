@@ -3,7 +3,7 @@ package NgxQueues::Packages;
 # Drives the packages of src/clients through t/packages/driver.*, so that one
 # scenario tests both. LANGUAGES=node or LANGUAGES=python selects one,
 # ONLY=PATTERN selects scenarios, and PACKAGE_PYTHON=FILE the interpreter.
-# PYTHON_MODE is a start method, or "serve".
+# PYTHON_MODE is a start method, or "serve". CHECK_IN_MS shortens the time between check-ins.
 #
 #     scenario $server, 'title', sub { my ($app) = @_; ... };
 #

@@ -95,7 +95,7 @@ class Backend(unittest.TestCase):
                          "shop.tasks.fail": {"attempts": 2}})
     def test_retries(self):
         [error] = self.finish(tasks.fail.enqueue(True)).errors
-        self.assertIn("KeyError: 2", error.traceback)
+        self.assertRegex(error.traceback, r"KeyError: 2\nat .*tasks\.py:\d+")
         self.assertEqual(self.signals,
                          ["READY", "RUNNING", "RUNNING", "FAILED"])
 

@@ -32,6 +32,7 @@ my @elsewhere = (
     (map { ['docs/guides/replay.md', $_, qr/./, 't/enqueue/providers_client.t'] }
          qw/sh nginx/),
     (map { ['docs/jobs/node.md', $_, qr/./, 't/docs/node.t'] } qw/sh js ts/),
+    (map { ['docs/jobs/ordering.md', $_, qr/./, 't/docs/flows.t'] } qw/js python/),
     (map { ['docs/jobs/django.md', $_, qr/./, 't/docs/django.t'] } qw/sh python/),
     (map { ['docs/jobs/python.md', $_, qr/./, 't/docs/python.t'] } qw/sh python/),
     ['docs/directives.md', 'nginx', qr/./, 't/docs/directives.t'],

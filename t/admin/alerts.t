@@ -1,0 +1,100 @@
+#!/usr/bin/perl
+
+# Records the metrics of 80 minutes of failures and of healthy traffic, on Redis's clock.
+# promtool then evaluates the unchanged example rules on them. RULES=FILE tries other rules.
+
+use strict;
+use warnings;
+
+use JSON::PP ();
+use Test::More;
+
+use NgxQueues::History 'next_minute';
+use NgxQueues::Process qw/reap slurp spawn spurt temp_dir/;
+use NgxQueues::Push;
+use NgxQueues::Queue;
+use NgxQueues::Wait;
+
+my $MINUTES = 80;
+my $site = NgxQueues::Push->new(clock => 1, http => 'queues_redis_accept clock;',
+                                server => 'location = /metrics { queues_metrics; }');
+my $server = $site->server;
+my (%queues, %series, @long_job);
+
+sub queue { return $queues{ $_[0] } //= NgxQueues::Queue->new($server, name => @_) }
+
+# Jobs with the body "bad" fail, with the packages' default delays.
+
+sub work {
+    my ($queue) = @_;
+
+    for my $job ($queue->drain) {
+        $job->{body} eq 'bad' ? $queue->fail((10, 60, 300, 1800)[ $job->{receiveCount} - 1 ] // 7200, 'no', $job)
+                              : $queue->ack($job);
+    }
+
+    return;
+}
+
+my $schedules = [ { name => 'sync', everySeconds => 1, overlap => 'skip' } ];
+
+wait_for { queue('blocked', schedules => $schedules)->receive(visibilityTimeoutSeconds => 43_200) };
+queue('mailing', rateLimit => { messages => 2, perSeconds => 60, burst => 2 })->send(('x') x 120);
+queue('address')->send(('x') x 50);
+$site->subscribe(queue => queue('customer', maxBacklog => 3), retryPolicy => { delaysSeconds => [5], pauseOn => [410] })
+    ->on({ status => 410 });
+$site->subscribe(queue => queue('reporting'), reportQueueId => queue('reports')->name);
+$server->client->delete(queue('reports')->path);
+
+for my $minute (1 .. $MINUTES) {
+    queue('codes')->send('x') if $minute % 3 == 1;
+    queue('keyed')->send({ body => 'x', key => 'k' });
+    queue('emails')->send(('x') x 9, $minute <= 18 && $minute % 3 == 0 ? 'bad' : ());
+    queue('address')->send('bad') if $minute == 8;
+    queue($_)->post('/messages', { body => 'x' }) for 'customer', $minute <= 20 ? 'reporting' : ();
+
+    queue('healthy')->send('x', { body => 'reminder', delaySeconds => 1500 }, { body => 'x', key => 'k', delaySeconds => 5 });
+    @long_job = queue('healthy')->receive(visibilityTimeoutSeconds => 7200) if $minute == 5;
+    queue('healthy')->ack(@long_job) if $minute == 70;
+
+    my $is_deploying = $minute >= 30 && $minute <= 32;
+
+    work(queue($_)) for qw/emails address mailing/, $is_deploying ? () : 'healthy';
+    wait_for { queue('reporting')->counts eq '0 0 0' } if $minute <= 20;
+    wait_for { queue('blocked')->get->{json}{problems}[0] } if $minute == 63;
+
+    my %values = $server->client->get('/metrics')->{body} =~ /^(queues_(?:problem|queue_|messages_|sends_)\S+) (\S+)$/mg;
+
+    $series{$_} //= [ ('_') x $minute ] for keys %values;
+    push @{ $series{$_} }, $values{$_} // 'stale' for keys %series;
+    next_minute($server, queue('healthy'));
+}
+
+my @expected = (
+    (map { sprintf '{queue="%s", code="%s", severity="warning"}', split }
+         'codes no_workers', 'codes old_backlog', 'keyed no_workers', 'emails retries_failing',
+         'blocked schedule_blocked', 'reporting reports_dropped', 'address jobs_failing',
+         'customer full', 'customer subscription_paused', 'customer old_backlog'),
+    '{reason="queue_full", severity="warning"}',
+);
+my $dir = temp_dir();
+
+spurt("$dir/test.json", JSON::PP->new->pretty->encode({
+    rule_files => [ $ENV{RULES} // "$NgxQueues::Process::top/docs/examples/prometheus/alerts.yml" ],
+    tests => [ {
+        interval => '1m',
+        input_series => [ map { +{ series => $_, values => "@{ $series{$_} }" } } keys %series ],
+        promql_expr_test => [ {
+            expr => 'max by (queue, code, reason, severity) (max_over_time(ALERTS{alertstate="firing"}[2h]))',
+            eval_time => "${MINUTES}m", exp_samples => [ map { +{ labels => $_, value => 1 } } @expected ],
+        } ],
+    } ],
+}));
+
+is(reap(spawn({ out => "$dir/out" }, qw/promtool test rules/, "$dir/test.json"), 120), 0,
+   'each failure alerts, none is critical, and the healthy queue and the mailing are silent')
+    or diag(slurp("$dir/out") =~ s/, [{]/\n{/gr);
+
+$site->finish;
+
+done_testing;
