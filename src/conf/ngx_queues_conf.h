@@ -186,6 +186,7 @@ typedef struct {
     const ngx_queues_conf_api_t    *api;           /* NULL: no API here */
     const char                     *directive;     /* that set it */
     ngx_uint_t                      parts;         /* of the API, served here */
+    int64_t                         max_delay;     /* of SQS sends; seconds */
     ngx_str_t                       organization;  /* empty: the path tells, */
     ngx_str_t                       project;       /* and likewise */
     ngx_queues_conf_metrics_t      *metrics;

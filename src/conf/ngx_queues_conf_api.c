@@ -108,6 +108,7 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
     {
         conf->api = prev->api;
         conf->parts = prev->parts;
+        conf->max_delay = prev->max_delay;
         conf->directive = prev->directive;
         conf->organization = prev->organization;
         conf->project = prev->project;

@@ -143,3 +143,73 @@ invalid "queues_queen_max_atomic_items 10001": specify a number of 1 to 10000
 --- error_log
 [emerg]
 "queues_queen_max_atomic_size" directive invalid value
+
+
+
+=== TEST 12: queues_sqs_api: max_delay= applies to its location, also inside "if"
+--- config
+    location /v1/   { queues_api; queues_auth off; }
+    location /      { queues_sqs_api acme/shop; queues_auth off; }
+    location /long/ { queues_sqs_api acme/shop max_delay=1d; queues_auth off; if ($arg_if) { set $unused 1; } }
+--- init
+NgxQueues::Directives::post('/queues', { name => 'delays' });
+--- request eval
+[map { qq(POST $_->[0]\n{"QueueUrl": "delays", "MessageBody": "a", "DelaySeconds": $_->[1]}) }
+ ['/', 900], ['/', 901], ['/long/', 86400], ['/long/', 86401], ['/long/?if=1', 86400]]
+--- more_headers
+X-Amz-Target: AmazonSQS.SendMessage
+Content-Type: application/x-amz-json-1.0
+--- error_code eval: [200, 400, 200, 400, 200]
+--- response_body_like eval: ['MessageId', '\b900\b', 'MessageId', '\b86400\b', 'MessageId']
+
+
+
+=== TEST 13: queues_sqs_api: max_delay= fails one entry, and the retention the whole batch
+--- config
+    location /v1/ { queues_api; queues_auth off; }
+    location /    { queues_sqs_api acme/shop max_delay=400d; queues_auth off; }
+--- init
+NgxQueues::Directives::post('/queues', { name => 'batches' });
+--- request eval
+[map { qq(POST /\n{"QueueUrl": "batches", "Entries": [
+    {"Id": "a", "MessageBody": "a", "DelaySeconds": 3600},
+    {"Id": "b", "MessageBody": "b", "DelaySeconds": $_}]}) } 34_560_001, 34_560_000]
+--- more_headers
+X-Amz-Target: AmazonSQS.SendMessageBatch
+Content-Type: application/x-amz-json-1.0
+--- error_code eval: [200, 400]
+--- response_body_like eval: ['(?=.*"Successful":\[\{"Id":"a").*"Failed":\[\{"Id":"b"', '[Rr]etention']
+
+
+
+=== TEST 14: queues_sqs_api: max_delay= does not apply to a queue's own delay
+--- config
+    location / { queues_sqs_api acme/shop max_delay=1d; queues_auth off; }
+--- request
+POST /
+{"QueueName": "slow", "Attributes": {"DelaySeconds": "901"}}
+--- more_headers
+X-Amz-Target: AmazonSQS.CreateQueue
+Content-Type: application/x-amz-json-1.0
+--- error_code: 400
+--- response_body_like: \b900\b
+
+
+
+=== TEST 15: queues_sqs_api: max_delay= is too short
+--- config
+    location / { queues_sqs_api acme/shop max_delay=899s; queues_auth off; }
+--- must_die
+--- error_log
+[emerg]
+15m to 400d
+
+
+
+=== TEST 16: queues_sqs_api: max_delay= is too long
+--- config
+    location / { queues_sqs_api acme/shop max_delay=401d; queues_auth off; }
+--- must_die
+--- error_log
+[emerg]
+15m to 400d

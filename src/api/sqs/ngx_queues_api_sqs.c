@@ -153,17 +153,25 @@ static const ngx_uint_t  ngx_queues_sqs_auth_errors[] = {
 static char *
 ngx_queues_sqs_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
+    ngx_queues_conf_loc_t *qlcf = conf;
+
     static const char *const  words[] = { "reject", "store", NULL };
 
     static const ngx_queues_param_t  params[] = {
         { "unenforced", ngx_queues_param_word,
           ngx_queues_param_field(ngx_queues_conf_loc_t, parts), .words = words },
+        { "max_delay", ngx_queues_param_seconds,
+          ngx_queues_param_field(ngx_queues_conf_loc_t, max_delay),
+          .min = NGX_QUEUES_STORE_DELAY_MAX,
+          .max = NGX_QUEUES_STORE_RETENTION_MAX },
         { .name = NULL }
     };
 
     if (ngx_queues_conf_set_project(cf, cmd, conf) != NGX_CONF_OK) {
         return NGX_CONF_ERROR;
     }
+
+    qlcf->max_delay = NGX_QUEUES_STORE_DELAY_MAX;
 
     return ngx_queues_params_read(cf, 2, params, 0, conf);
 }
@@ -194,6 +202,7 @@ ngx_queues_sqs_dispatch(ngx_queues_api_t *api)
     sqs->out.json.pool = r->pool;
     sqs->out.xml = (sqs->target == NULL);
     sqs->store_unenforced = qlcf->parts & NGX_QUEUES_SQS_STORE_UNENFORCED;
+    sqs->max_delay = qlcf->max_delay;
 
     api->data = sqs;
     api->allow = NGX_HTTP_POST | (sqs->target ? 0 : NGX_HTTP_GET);

@@ -101,6 +101,7 @@ typedef struct {
 
     ngx_uint_t                fifo_suffix;   /* of the queue name */
     ngx_uint_t                store_unenforced;
+    int64_t                   max_delay;
     void                     *data;          /* of the action */
 } ngx_queues_sqs_t;
 

@@ -116,8 +116,8 @@ ngx_queues_sqs_read_delay(ngx_queues_sqs_t *sqs,
 {
     int64_t  seconds = -1;
 
-    if (ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_DELAY, 0,
-                               NGX_QUEUES_STORE_DELAY_MAX, &seconds)
+    if (ngx_queues_sqs_integer(sqs, NGX_QUEUES_SQS_DELAY, 0, sqs->max_delay,
+                               &seconds)
         != NGX_OK)
     {
         return NGX_ERROR;
