@@ -1125,7 +1125,7 @@ components:
           properties:
             settings: {type: array, items: {type: string}, description: 'Fields of the queue. redrivePolicy stands for its queue and count, and redrivePolicy.onExpiry is listed separately.'}
             subscription: {type: boolean, description: Whether push= declares the subscription}
-            subscriptionSettings: {type: array, items: {type: string}, description: 'Fields of the subscription, such as target.name. Present if subscription is true. A reload keeps pauseOn, pauseAfterSeconds and burst unless it removes their policy.'}
+            subscriptionSettings: {type: array, items: {type: string}, description: 'Fields of the subscription, such as target.name. Present if subscription is true. A reload keeps pauseOn, pauseAfterSeconds, acknowledgeOn and burst unless it removes their policy.'}
         archive: {type: boolean, const: true, description: 'Present if a copy= of this node names the queue, and its declaration has no push=, retry= or dead_letter='}
         createdAt: {$ref: '#/components/schemas/Timestamp'}
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
@@ -1554,6 +1554,7 @@ components:
           properties:
             delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: The last delay repeats, items: {type: integer, minimum: 1, maximum: 86400}}
             pauseOn: {type: array, maxItems: 10, description: HTTP statuses that pause the subscription, items: {type: integer, minimum: 300, maximum: 599}}
+            acknowledgeOn: {type: array, maxItems: 10, description: HTTP statuses that count as a 2xx does. None may also be in pauseOn., items: {type: integer, minimum: 300, maximum: 499, not: {enum: [408, 429]}}}
             pauseAfterSeconds: {type: integer, minimum: 60, maximum: 1209600, description: A delivery that fails at least this long after status.failingSince pauses the subscription}
         rateLimit:
           type: [object, 'null']

@@ -16,34 +16,43 @@ local RECENT_DROP = 600     -- seconds
 function Policy.is_valid(field, text)
     return text == ''
            or field == 'rp' and (match(text, '^%d[%d,]* ?[%d,]*$')
-                                 or match(text, '^%d[%d,]* [%d,]* %d+$'))
+                                 or match(text, '^%d[%d,]* [%d,]* %d+$')
+                                 or match(text, '^%d[%d,]* [%d,]* %d* %d[%d,]*$'))
            or field == 'rl' and Rate.parse(text)
 end
 
 
--- Returns the fields and values that store a setting.  The third word of a retry
--- policy goes to pt, because older nodes do not deliver with an rp that has it.
+-- Returns the fields and values that store a setting.  The last two words of a retry
+-- policy go to pt and ao, because older nodes do not deliver with an rp that has them.
 function Policy.split_retry(field, text)
     if field ~= 'rp' then
         return field, text
     end
 
-    local delays, statuses, seconds = match(text, '^([^ ]*) ?([^ ]*) ?(%d*)$')
+    local delays, pause_on, seconds, acknowledge_on =
+        match(text, '^([^ ]*) ?([^ ]*) ?(%d*) ?([^ ]*)$')
+    local policy = pause_on == '' and delays or delays .. ' ' .. pause_on
 
-    return 'rp', statuses == '' and delays or delays .. ' ' .. statuses,
-           'pt', seconds
+    return 'rp', policy, 'pt', seconds,
+           'ao', acknowledge_on == '' and '' or acknowledge_on .. ' ' .. policy
 end
 
 
--- The reverse.  An older node leaves pt when it removes the policy.
+-- The reverse.  An older node leaves pt and ao when it replaces or removes the policy.
+-- A leftover ao would discard messages, so it applies only to the rp that it quotes.
 function Policy.join_retry(subscription)
-    local policy, seconds = subscription.rp, subscription.pt or ''
+    local policy, suffix = subscription.rp, subscription.pt or ''
+    local acknowledge_on, quoted_policy = match(subscription.ao or '', '^([^ ]+) (.+)$')
 
-    if policy == '' or seconds == '' then
+    if quoted_policy == policy then
+        suffix = suffix .. ' ' .. acknowledge_on
+    end
+
+    if policy == '' or suffix == '' then
         return policy
     end
 
-    return policy .. (match(policy, ' ') and ' ' or '  ') .. seconds
+    return policy .. (match(policy, ' ') and ' ' or '  ') .. suffix
 end
 
 

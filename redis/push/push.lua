@@ -11,7 +11,7 @@ local Clock = require('lib.clock')
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Project, Report = require('lib.project'), require('lib.report')
 local Health, Restricted = require('push.health'), require('push.restricted')
-local Subscription = require('push.subscription')
+local Policy, Subscription = require('push.policy'), require('push.subscription')
 local PushRepair = require('push.subscription_repair')
 local Keys = require('queue.keys')
 local call, find, match, max = redis.call, string.find, string.match, math.max
@@ -238,7 +238,7 @@ end
 
 -- What the owner of a subscription needs, 18 elements appended.
 -- Elements: K Q fn ver url to bs mc sec w x (empty except for Pub/Sub) hd, the
--- name of the queue or Pub/Sub subscription, rp and fm.
+-- name of the queue or Pub/Sub subscription, the retry policy and fm.
 function Push.job(out, root, s)
     return Lib.append(out, s.k, s.q, tonumber(s.fn), tonumber(s.ver), s.url,
                       tonumber(s.to), tonumber(s.bs), tonumber(s.mc),
@@ -246,7 +246,7 @@ function Push.job(out, root, s)
                       s.x or '', s.hd,
                       s.x and match(match(s.x, '^[^\n]*'), '[^/]*$')
                       or Subscription.subscribed_queue(root, s).name or '',
-                      s.rp, s.fm, s.ah, s.sg, s.rq)
+                      Policy.join_retry(s), s.fm, s.ah, s.sg, s.rq)
 end
 
 

@@ -34,7 +34,7 @@
 --     ah, sg          Attribute headers, signature: see ngx_queues_store_target.h
 --     rq, rd, ru, rb  See push/reports.lua
 --     rp              The retry policy, as "DELAY,DELAY STATUS,STATUS" (s)
---     pt              Its pauseAfterSeconds: see Policy.split_retry()
+--     pt, ao          Its pauseAfterSeconds and acknowledgeOn: see Policy.split_retry()
 --     rl, rt          The rate limit, as "REQUESTS,PERIOD,BURST" (s); its
 --                     bucket: see lib/rate.lua
 --     fm              "raw"; empty or absent for batches
@@ -84,7 +84,7 @@ local PREVIOUS = 86400      -- s for which the secret before is still in use
 local FIELDS = { 'id', 'q', 'url', 'to', 'bs', 'mc', 'st', 'ct', 'ut', 'fl', 'ls',
                  'le', 'nd', 'ne', 'nm', 'sec', 'ver', 'o', 'fn', 'w', 'x', 'v',
                  'hd', 'dc', 'us', 'rp', 'rl', 'rt', 'na', 'fm', 'df', 'pt', 'fs',
-                 'pb', 'ah', 'sg', 'rq', 'rd' }
+                 'pb', 'ah', 'sg', 'rq', 'rd', 'ao' }
 
 -- Settings that may be absent or empty.
 local OPTIONAL = { hd = true, rp = true, rl = true, fm = true, ah = true, sg = true,

@@ -9,7 +9,7 @@
 const UNDONE = "nginx.conf sets this, so the next reload undoes a change."
 
 // A reload keeps these, although it restores the policies that contain them.
-const KEPT_BY_RELOAD = ["redrivePolicy.onExpiry", "retryPolicy.pauseOn", "retryPolicy.pauseAfterSeconds", "rateLimit.burst"]
+const KEPT_BY_RELOAD = ["redrivePolicy.onExpiry", "retryPolicy.pauseOn", "retryPolicy.pauseAfterSeconds", "retryPolicy.acknowledgeOn", "rateLimit.burst"]
 
 /** @type {(names: string[], name: string) => boolean} */
 const isRestored = (names, name) => names.includes(name) || (!KEPT_BY_RELOAD.includes(name) && names.includes(name.split(".")[0]))

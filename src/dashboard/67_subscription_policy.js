@@ -2,7 +2,7 @@
 // Retry policies and rate limits, as rows and as form fields.
 
 /**
- * @typedef {{ delaysSeconds: number[], pauseOn?: number[], pauseAfterSeconds?: number }} RetryPolicy
+ * @typedef {{ delaysSeconds: number[], pauseOn?: number[], pauseAfterSeconds?: number, acknowledgeOn?: number[] }} RetryPolicy
  * @typedef {{ requests?: number, messages?: number, periodSeconds: number, burst: number }} RateLimit a queue's counts messages
  * @typedef {{ retryPolicy?: RetryPolicy, rateLimit?: RateLimit }} Policies
  */
@@ -28,6 +28,7 @@ const policyRows = ({ retryPolicy, rateLimit }) => [
   ["Retry delays", delaysText(retryPolicy) ?? "default"],
   retryPolicy?.pauseOn && ["Pause on", retryPolicy.pauseOn.join(", ")],
   retryPolicy?.pauseAfterSeconds && ["Pause after", `${delayText(retryPolicy.pauseAfterSeconds)} of failures`],
+  retryPolicy?.acknowledgeOn && ["Acknowledge on", retryPolicy.acknowledgeOn.join(", ")],
   ["Rate limit", rateText(rateLimit)],
 ]
 
@@ -91,19 +92,25 @@ function policyFields({ retryPolicy, rateLimit }) {
     type: "number", unit: "seconds", wide: true, value: String(retryPolicy?.pauseAfterSeconds ?? ""),
     hint: "Pauses the subscription when deliveries have failed for this long: 1 minute to 14 days. Needs retry delays.",
   })
+  const acknowledgeOn = field("retryPolicy.acknowledgeOn", "Acknowledge on", {
+    wide: true, value: retryPolicy?.acknowledgeOn?.join(", ") ?? "",
+    hint: "HTTP statuses that count as delivered, such as 302. A redirect to a login page then loses the message. Needs retry delays.",
+  })
   const limit = rateFields(rateLimit, "requests", "Requests per period, including retries.", "Requests that may start together")
 
   const readRetryPolicy = () => ({
     delaysSeconds: readDelays(delays.text),
     pauseOn: numberList(statuses.text, /^(\d{3})$/, "retryPolicy.pauseOn", "Enter HTTP statuses such as 404, 410."),
     pauseAfterSeconds: pauseAfter.text ? pauseAfter.number : undefined,
+    acknowledgeOn: acknowledgeOn.text
+      ? numberList(acknowledgeOn.text, /^(\d{3})$/, "retryPolicy.acknowledgeOn", "Enter HTTP statuses such as 302, 303.") : undefined,
   })
 
   // null removes a stored setting. Otherwise the field is omitted, because older nodes reject it.
   return {
-    nodes: [delays.node, statuses.node, pauseAfter.node, ...limit.nodes],
+    nodes: [delays.node, statuses.node, pauseAfter.node, acknowledgeOn.node, ...limit.nodes],
     values: () => ({
-      retryPolicy: delays.text || statuses.text || pauseAfter.text ? readRetryPolicy() : retryPolicy && null,
+      retryPolicy: delays.text || statuses.text || pauseAfter.text || acknowledgeOn.text ? readRetryPolicy() : retryPolicy && null,
       rateLimit: limit.value() ?? (rateLimit && null),
     }),
   }

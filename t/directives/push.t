@@ -161,3 +161,34 @@ limiting connections
 --- error_log
 [emerg]
 invalid "queues_push_max_deliveries 0": specify a number of 1 to 10000
+
+
+
+=== TEST 10: acknowledgeOn: a target's redirect acknowledges the message
+--- config
+    location /v1/ { queues_api; }
+    location @app { queues_push_target app acme/shop/*; return 302 /result; }
+--- init
+::post('/queues', { name => 'redirected' });
+::post('/subscriptions', { queueId => 'redirected', target => { name => 'app' },
+                           retryPolicy => { delaysSeconds => [3600], acknowledgeOn => [302] } });
+::post('/queues/redirected/messages', { body => 'a' });
+::await_body("$::PROJECT/subscriptions?queue=redirected", qr/"lastSuccessAt":"|"failing"/);
+--- request eval
+["GET $::PROJECT/subscriptions?queue=redirected", "GET $::PROJECT/queues/redirected"]
+--- response_body_like eval: ['(?=.*"healthy").*"acknowledgeOn":\[302\]', '"acknowledged":1\b']
+
+
+
+=== TEST 11: acknowledgeOn: invalid statuses
+--- config
+    location /v1/ { queues_api; }
+    location @app { queues_push_target app acme/shop/*; return 204; }
+--- request eval
+[map { qq(POST $::PROJECT/subscriptions\n{"queueId": "any", "target": {"name": "app"},
+    "retryPolicy": {"acknowledgeOn": [$_], "delaysSeconds": [1], "pauseOn": [410]}}) }
+ 299, 500, 408, 429, '302, 410', CORE::join ',', 300 .. 310]
+--- error_code eval: [(400) x 6]
+--- response_body_like eval
+[map { "acknowledgeOn.*$_" } ('from 300 to 499') x 2, ('asks for a retry') x 2,
+                             '410, which is also in pauseOn', '0 to 10']

@@ -107,7 +107,7 @@ for my $kind (qw/standard fifo/) {
     call(POST => "$subscription/rotate-secret", { signingSecret => 'whsec_' . 'a+b/' x 8 });
     call(PATCH => $subscription, { batchSize => 2,
         retryPolicy => { delaysSeconds => [(86400) x 5], pauseOn => [410],
-                         pauseAfterSeconds => 60 },
+                         pauseAfterSeconds => 60, acknowledgeOn => [302] },
         rateLimit => { requests => 5, periodSeconds => 60, burst => 2 } });
     call(PATCH => $subscription, { rateLimit => undef });
 

@@ -16,7 +16,7 @@ my $p = NgxQueues::Push->new(
     server => 'location = /app { queues_push_target app *; return 204; }');
 my $client = $p->client;
 my %both = (retryPolicy => { delaysSeconds => [5, 300], pauseOn => [410, 404],
-                             pauseAfterSeconds => 60 },
+                             pauseAfterSeconds => 60, acknowledgeOn => [302] },
             rateLimit => { requests => 100, periodSeconds => 60, burst => 2 });
 
 sub settings {
@@ -40,7 +40,7 @@ is_deeply(settings($s->update(retryPolicy => undef)), {}, 'both removed');
 
 my %largest = (
     retryPolicy => { delaysSeconds => [(86400) x 20], pauseOn => [300, 591 .. 599],
-                     pauseAfterSeconds => 1209600 },
+                     pauseAfterSeconds => 1209600, acknowledgeOn => [490 .. 499] },
     rateLimit => { requests => 1e6, periodSeconds => 604800, burst => 10000 });
 
 is_deeply(settings($s->update(%largest)), \%largest, 'the largest values');
@@ -125,9 +125,9 @@ my $reloaded = wait_for {
 
 is_deeply($reloaded,
           { retryPolicy => { delaysSeconds => [7], pauseOn => [410, 404],
-                             pauseAfterSeconds => 60 },
+                             pauseAfterSeconds => 60, acknowledgeOn => [302] },
             rateLimit => { requests => 9, periodSeconds => 1, burst => 2 } },
-          'a reload keeps pauseOn, pauseAfterSeconds and burst');
+          'a reload keeps pauseOn, pauseAfterSeconds, acknowledgeOn and burst');
 
 $p->finish;
 done_testing;

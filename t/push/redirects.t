@@ -1,17 +1,21 @@
 #!/usr/bin/perl
 
 # The error of a redirect gives its Location, without credentials.
+# With acknowledgeOn, a redirect is a success instead.
 
 use strict;
 use warnings;
 
 use Test::More;
 
+use NgxQueues::Location qw/targets subscribe outcome/;
 use NgxQueues::Push;
 use NgxQueues::Queue;
 use NgxQueues::Wait;
 
-my $site = NgxQueues::Push->new;
+my $site = NgxQueues::Push->new(
+    http => 'limit_req_zone all zone=once:32k rate=1r/m; limit_req_log_level info;',
+    server => targets(limited => 'limit_req zone=once; limit_req_status 403; try_files /none =404;'));
 my $start = 'The endpoint returned 308. Redirects are not followed.';
 
 # Returns the subscription after one failed delivery.
@@ -69,6 +73,48 @@ my $quoted = qr{Redirects are not followed\. Location: /hooks/};
 like($letter->{attributes}{'ezgh.deadLetterReason'}, $quoted, "a dead letter's reason");
 like(redirected(302, '/hooks/')->queue->get->{json}{problems}[0]{message}, $quoted,
      "the queue's problem");
+
+my %policy = (retryPolicy => { delaysSeconds => [3600], acknowledgeOn => [302, 403, 404] });
+my %truncated = (status => 302, body => '{"failed": [', length => 100, end => 'close');
+my $reports = NgxQueues::Queue->new($site->server);
+
+for my $case (
+    ['a listed status', raw => { status => 302 }, 'ok', reportQueueId => $reports->name],
+    ['a listed status', batch => { status => 302 }, 'ok'],
+    ['another status', raw => { status => 301 }, 'http 301'],
+    ['a truncated body', raw => \%truncated, 'ok'],
+    ['a truncated body', batch => \%truncated, 'http 302'],
+    ['an unreadable body',
+     batch => { status => 302, body => 'plain', headers => ['Content-Encoding' => 'gzip'] }, 'http 302'],
+) {
+    my ($name, $format, $response, $expected, %options) = @$case;
+    my $hook = $site->subscribe(%policy, format => $format, %options);
+
+    $hook->on({ headers => [location => $hook->url], %$response });
+    $hook->send('event');
+    is(outcome($hook), $expected, "acknowledgeOn, $format: $name");
+    ok($hook->done(30) && $hook->requests == 1, '... runs once') if $expected eq 'ok';
+}
+
+like((wait_for { $reports->get('/messages')->{json}{messages}[0] })->{body},
+     qr/(?=.*"delivered":true).*"status":302/, 'the report has the real status');
+
+my $listing = $site->subscribe(%policy, state => 'paused');
+
+$listing->send('a');
+
+my $failed = $listing->queue->get('/messages')->{json}{messages}[0]{messageId};
+
+$listing->on({ status => 302, headers => [location => '/result'], body => qq({"failed":["$failed"]}) });
+$listing->resume;
+like((wait_for { $listing->status->{lastError} })->{message}, qr/302 with failed messages\. \{/,
+     'the body can list failed messages');
+
+my $limited = subscribe($site, 'limited', %policy, format => 'raw');
+
+$limited->send('a', 'b');
+like((wait_for { $limited->status->{lastError} })->{message}, qr/limit_req/,
+     'a rejection by limit_req is not acknowledged');
 
 $site->finish;
 

@@ -85,7 +85,7 @@ ngx_queues_param_reader_t  ngx_queues_api_param_printable;
 ngx_queues_param_reader_t  ngx_queues_api_declare_retry;
 ngx_queues_param_reader_t  ngx_queues_api_declare_rate;
 
-/* Adds pauseOn, pauseAfterSeconds and burst, which queues_queue lacks. */
+/* Adds the stored fields for which queues_queue has no parameter. */
 ngx_int_t ngx_queues_api_declared_merge_policies(ngx_pool_t *pool,
     ngx_queues_store_target_t *target, ngx_queues_store_target_t *stored);
 

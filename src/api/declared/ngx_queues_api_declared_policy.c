@@ -94,9 +94,8 @@ ngx_queues_api_declared_merge_policies(ngx_pool_t *pool,
 
     if (retry.ndelays) {
         retry.pause_after = stored_retry.pause_after;
-        retry.npauses = stored_retry.npauses;
-        ngx_memcpy(retry.pause_on, stored_retry.pause_on,
-                   retry.npauses * sizeof(uint32_t));
+        retry.pause_on = stored_retry.pause_on;
+        retry.acknowledge_on = stored_retry.acknowledge_on;
 
         if (ngx_queues_store_retry_print(pool, &retry, &target->retry)
             != NGX_OK)

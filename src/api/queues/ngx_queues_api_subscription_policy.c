@@ -51,13 +51,46 @@ ngx_queues_api_read_delays(ngx_queues_api_input_t *in, void *member)
 
 
 static ngx_int_t
-ngx_queues_api_read_pause_on(ngx_queues_api_input_t *in, void *member)
+ngx_queues_api_read_statuses(ngx_queues_api_input_t *in, void *member)
+{
+    ngx_queues_store_http_codes_t *statuses = member;
+
+    return ngx_queues_api_read_numbers(in, statuses->codes, 0,
+                                       NGX_QUEUES_STORE_STATUSES_MAX,
+                                       &statuses->count);
+}
+
+
+static ngx_int_t
+ngx_queues_api_read_acknowledge_on(ngx_queues_api_input_t *in, void *member)
 {
     ngx_queues_store_retry_t *retry = member;
 
-    return ngx_queues_api_read_numbers(in, retry->pause_on, 0,
-                                       NGX_QUEUES_STORE_PAUSES_MAX,
-                                       &retry->npauses);
+    ngx_uint_t  i, status;
+
+    if (ngx_queues_api_read_statuses(in, &retry->acknowledge_on) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    for (i = 0; i < retry->acknowledge_on.count; i++) {
+        status = retry->acknowledge_on.codes[i];
+
+        if (status == NGX_HTTP_REQUEST_TIME_OUT
+            || status == NGX_HTTP_TOO_MANY_REQUESTS)
+        {
+            return ngx_queues_api_reject(in, "must not contain %ui, which asks "
+                                             "for a retry", status);
+        }
+
+        /* fields are read in the table's order, so pause_on is complete */
+
+        if (ngx_queues_store_has_status(&retry->pause_on, status)) {
+            return ngx_queues_api_reject(in, "must not contain %ui, which is "
+                                             "also in pauseOn", status);
+        }
+    }
+
+    return NGX_OK;
 }
 
 
@@ -73,13 +106,17 @@ static const ngx_queues_api_field_t  ngx_queues_api_queue_retry_fields[] = {
 
 static const ngx_queues_api_field_t  ngx_queues_api_retry_fields[] = {
     NGX_QUEUES_API_DELAYS_FIELD,
-    { ngx_string("pauseOn"), ngx_queues_api_read_pause_on,
-      .min = NGX_QUEUES_STORE_PAUSE_STATUS_MIN,
-      .max = NGX_QUEUES_STORE_PAUSE_STATUS_MAX },
+    ngx_queues_api_field("pauseOn", ngx_queues_api_read_statuses,
+                         ngx_queues_store_retry_t, pause_on,
+                         .min = NGX_QUEUES_STORE_STATUS_MIN,
+                         .max = NGX_QUEUES_STORE_PAUSE_STATUS_MAX),
     ngx_queues_api_field("pauseAfterSeconds", ngx_queues_api_read_integer,
                          ngx_queues_store_retry_t, pause_after,
                          .min = NGX_QUEUES_STORE_PAUSE_AFTER_MIN,
                          .max = NGX_QUEUES_STORE_PAUSE_AFTER_MAX),
+    { ngx_string("acknowledgeOn"), ngx_queues_api_read_acknowledge_on,
+      .min = NGX_QUEUES_STORE_STATUS_MIN,
+      .max = NGX_QUEUES_STORE_ACK_STATUS_MAX },
     ngx_queues_api_null_field
 };
 
@@ -185,6 +222,10 @@ ngx_queues_api_numbers_write(ngx_queues_json_t *out, const char *name,
 {
     ngx_uint_t  i;
 
+    if (count == 0) {
+        return;
+    }
+
     ngx_queues_json_array(out, name);
 
     for (i = 0; i < count; i++) {
@@ -209,11 +250,11 @@ ngx_queues_api_retry_write(ngx_queues_json_t *out, ngx_str_t *stored)
     ngx_queues_json_object(out, "retryPolicy");
     ngx_queues_api_numbers_write(out, "delaysSeconds", retry.delays,
                                  retry.ndelays);
-
-    if (retry.npauses) {
-        ngx_queues_api_numbers_write(out, "pauseOn", retry.pause_on,
-                                     retry.npauses);
-    }
+    ngx_queues_api_numbers_write(out, "pauseOn", retry.pause_on.codes,
+                                 retry.pause_on.count);
+    ngx_queues_api_numbers_write(out, "acknowledgeOn",
+                                 retry.acknowledge_on.codes,
+                                 retry.acknowledge_on.count);
 
     if (retry.pause_after) {
         ngx_queues_json_int(out, "pauseAfterSeconds", retry.pause_after);

@@ -53,10 +53,76 @@ queuectl_policy_invalid(queuectl_t *q, const char *flag, const char *expected)
 }
 
 
+/* An update replaces the whole policy, so it repeats the stored statuses. */
+
+static queuectl_exit_e
+queuectl_policy_keep_acknowledge_on(queuectl_t *q, queuectl_buf_t *body)
+{
+    queuectl_buf_t      id = { 0 };
+    queuectl_exit_e     rc;
+    queuectl_answer_t   a = { 0 };
+    queuectl_request_t  r = { .method = "GET", .kind = "subscriptions" };
+
+    rc = queuectl_subscription_id(q, &id);
+    r.name = id.data;
+
+    if (rc == QUEUECTL_OK) {
+
+        if (queuectl_http_send(q, &r, &a) == QUEUECTL_OK) {
+            queuectl_json_copy(queuectl_json_get(a.json, "retryPolicy"),
+                               "acknowledgeOn", body);
+
+        } else if (a.status == 403) {
+            queuectl_error("warning: without the permission "
+                           "queues.subscriptions.get, --retry also resets "
+                           "--acknowledge-on.");
+
+        } else {
+            rc = queuectl_http_failed(q, &a);
+        }
+    }
+
+    queuectl_http_free(&a);
+    queuectl_buf_free(&id);
+
+    return rc;
+}
+
+
+static queuectl_exit_e
+queuectl_policy_acknowledge_on(queuectl_t *q, queuectl_buf_t *body)
+{
+    const char  *statuses = queuectl_text(q, "acknowledge-on");
+
+    if (statuses == NULL && strcmp(q->command->group, "subscriptions") == 0
+        && strcmp(q->command->name, "update") == 0)
+    {
+        return queuectl_policy_keep_acknowledge_on(q, body);
+    }
+
+    if (statuses == NULL || strcmp(statuses, "off") == 0) {
+        return QUEUECTL_OK;
+    }
+
+    queuectl_buf_text(body, ",");
+
+    if (!queuectl_policy_array(body, "acknowledgeOn", QUEUECTL_NUMBER, statuses,
+                               300, 499))
+    {
+        return queuectl_policy_invalid(q, "acknowledge-on", "expected HTTP "
+                                       "statuses of 300 to 499, such as "
+                                       "302,303, or off");
+    }
+
+    return QUEUECTL_OK;
+}
+
+
 static queuectl_exit_e
 queuectl_policy_retry(queuectl_t *q, queuectl_buf_t *body, const char *delays)
 {
-    const char  *statuses;
+    const char       *statuses;
+    queuectl_exit_e   rc;
 
     statuses = queuectl_text(q, "pause-on");
 
@@ -86,9 +152,11 @@ queuectl_policy_retry(queuectl_t *q, queuectl_buf_t *body, const char *delays)
                                    queuectl_number(q, "pause-after", 0));
     }
 
+    rc = queuectl_policy_acknowledge_on(q, body);
+
     queuectl_buf_text(body, "}");
 
-    return QUEUECTL_OK;
+    return rc;
 }
 
 
@@ -153,13 +221,13 @@ queuectl_subscription_policies(queuectl_t *q, queuectl_buf_t *body)
 
     static const struct {
         const char       *flag;
-        const char       *options[3];
+        const char       *options[4];
         const char       *member;
         queuectl_exit_e (*add)(queuectl_t *q, queuectl_buf_t *body,
                                const char *value);
     } policies[] = {
-        { "retry", { "pause-on", "pause-after" }, "retryPolicy",
-          queuectl_policy_retry },
+        { "retry", { "pause-on", "pause-after", "acknowledge-on" },
+          "retryPolicy", queuectl_policy_retry },
         { "rate", { "burst" }, "rateLimit", queuectl_policy_rate }
     };
 
@@ -241,6 +309,10 @@ queuectl_table_policies(queuectl_table_t *t, const cJSON *subscription)
         queuectl_table_seconds(t,
                             queuectl_shown_number(retry, "pauseAfterSeconds"));
     }
+
+    queuectl_policy_row(t, "Acknowledge on",
+                        cJSON_GetObjectItem(retry, "acknowledgeOn"),
+                        QUEUECTL_NUMBER);
 
     if (cJSON_HasObjectItem(subscription, "warning")) {
         queuectl_table_member(t, "Warning", subscription, "warning");

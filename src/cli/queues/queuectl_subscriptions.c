@@ -55,6 +55,8 @@ static queuectl_exit_e queuectl_subscriptions_secret(queuectl_t *q,
       "With --retry: pause after these HTTP statuses, such as 410" },         \
     { "pause-after", 0, QUEUECTL_SECONDS, "TIME",                             \
       "With --retry: pause after failing for this long, 1m-14d" },            \
+    { "acknowledge-on", 0, QUEUECTL_TEXT, "STATUSES",                         \
+      "With --retry: count these HTTP statuses as delivered, or off" },       \
     { "rate", 0, QUEUECTL_TEXT, "N/TIME",                                     \
       "Request rate limit such as 100/m, or off (default: off)" },            \
     { "burst", 0, QUEUECTL_NUMBER, "N",                                       \
@@ -125,7 +127,8 @@ const queuectl_command_t  queuectl_subscriptions_commands[] = {
       "--no-headers.\n"
       "--retry also resets --pause-on and --pause-after, and --rate resets\n"
       "--burst. --attribute-header replaces all attribute headers, and\n"
-      "--signature replaces the signature together with its secret.\n",
+      "--signature replaces the signature together with its secret.\n"
+      "--retry keeps --acknowledge-on, unless you set either to off.\n",
       queuectl_subscriptions_update_flags, queuectl_subscriptions_update },
 
     { "subscriptions", "pause", "QUEUE|ID", 1, 1, QUEUECTL_API,

@@ -9,6 +9,8 @@
 #define NGX_QUEUES_PUSH_RETRY_AFTER_MIN  100
 
 
+static ngx_uint_t ngx_queues_push_judge_status(ngx_queues_push_delivery_t *d,
+    ngx_queues_push_answer_t *answer);
 static int64_t ngx_queues_push_judge_retry_after(ngx_queues_push_delivery_t *d,
     ngx_queues_push_answer_t *answer);
 static void ngx_queues_push_judge_pause(ngx_queues_push_delivery_t *d);
@@ -33,7 +35,7 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
 
     if (answer->class == NGX_QUEUES_STAT_HTTP) {
         d->status = answer->status;
-        d->success = (answer->status >= 200 && answer->status < 300);
+        d->success = ngx_queues_push_judge_status(d, answer);
     }
 
     /*
@@ -83,6 +85,30 @@ ngx_queues_push_judge(ngx_queues_push_delivery_t *d,
         ngx_queues_push_judge_text(d, answer);
         d->success = (nfailed < d->nmessages);
     }
+}
+
+
+/* Returns whether the status counts as a success. */
+
+static ngx_uint_t
+ngx_queues_push_judge_status(ngx_queues_push_delivery_t *d,
+    ngx_queues_push_answer_t *answer)
+{
+    if (answer->held
+        || !ngx_queues_store_has_status(&d->config->retry.acknowledge_on,
+                                        answer->status))
+    {
+        return answer->status >= 200 && answer->status < 300;
+    }
+
+    /* as with a 2xx, the missing part may have listed failed messages */
+
+    if (answer->body_lost) {
+        answer->reason = "The endpoint's response was truncated or unreadable.";
+        return 0;
+    }
+
+    return 1;
 }
 
 
@@ -152,22 +178,16 @@ static void
 ngx_queues_push_judge_pause(ngx_queues_push_delivery_t *d)
 {
     u_char                                ref[1 + NGX_QUEUES_PUSH_ID_LEN];
-    ngx_uint_t                            i;
-    ngx_queues_store_retry_t             *retry;
     ngx_queues_store_subscription_edit_t  edit = {
         .ref = { sizeof(ref), ref }, .paused = 1,
         .paused_by = ngx_string("pauseOn")
     };
 
-    retry = &d->config->retry;
-
-    for (i = 0; i < retry->npauses && retry->pause_on[i] != d->status; i++) {
-        /* void */
-    }
-
     /* a response under former settings says nothing of the current target */
 
-    if (i == retry->npauses || d->undo || d->config != d->job->config) {
+    if (!ngx_queues_store_has_status(&d->config->retry.pause_on, d->status)
+        || d->undo || d->config != d->job->config)
+    {
         return;
     }
 
@@ -290,6 +310,10 @@ ngx_queues_push_judge_text(ngx_queues_push_delivery_t *d,
     ngx_queues_base_json_value_t   list;
 
     ngx_str_null(&ids);
+
+    if (d->success) {
+        answer->redirect.len = 0;  /* the body explains the failed messages */
+    }
 
     quoted = answer->redirect.len ? answer->redirect : answer->body;
 

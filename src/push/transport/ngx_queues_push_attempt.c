@@ -388,6 +388,7 @@ ngx_queues_push_attempt_answered(ngx_queues_push_attempt_t *a)
 
         response->len = 0;
         response->over = 1;
+        response->truncated = 1;
     }
 
     a->answer.class = NGX_QUEUES_STAT_HTTP;
@@ -395,6 +396,7 @@ ngx_queues_push_attempt_answered(ngx_queues_push_attempt_t *a)
     a->answer.body.data = response->body;
     a->answer.body.len = response->len;
     a->answer.whole = !response->over;
+    a->answer.body_lost = response->truncated && !a->request.status_decides;
     a->answer.retry_after = response->retry_after;
 
     ngx_queues_push_attempt_end(a);

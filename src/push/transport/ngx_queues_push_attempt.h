@@ -26,6 +26,8 @@ typedef struct {
     ngx_str_t                     body;        /* decoded; cut at the limit */
     ngx_uint_t                    whole;       /* the body is all of it */
     ngx_uint_t                    body_timed_out;  /* see status_decides */
+    ngx_uint_t                    body_lost;   /* truncated or unreadable, and
+                                                  the status does not decide */
     ngx_str_t                     retry_after; /* the header, if there was
                                                   exactly one */
     ngx_str_t                     redirect;    /* Location of a URL's 3xx */

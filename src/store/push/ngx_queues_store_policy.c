@@ -48,27 +48,37 @@ ngx_queues_store_retry_parse(const ngx_str_t *text,
     ngx_queues_store_retry_t *retry)
 {
     uint32_t    seconds;
-    ngx_str_t   rest, delays, statuses;
+    ngx_str_t   rest, delays, pause_on, pause_after;
     ngx_uint_t  count;
 
     rest = *text;
     ngx_str_null(&delays);
-    ngx_str_null(&statuses);
+    ngx_str_null(&pause_on);
+    ngx_str_null(&pause_after);
 
     (void) ngx_queues_base_word(&rest, ' ', &delays);
-    (void) ngx_queues_base_word(&rest, ' ', &statuses);
+    (void) ngx_queues_base_word(&rest, ' ', &pause_on);
+    (void) ngx_queues_base_word(&rest, ' ', &pause_after);
 
     if (delays.len
-        && ngx_queues_store_policy_parse(rest, NGX_QUEUES_STORE_PAUSE_AFTER_MAX,
+        && ngx_queues_store_policy_parse(pause_after,
+                                         NGX_QUEUES_STORE_PAUSE_AFTER_MAX,
                                          &seconds, 1, &count)
            == NGX_OK
         && ngx_queues_store_policy_parse(delays,
                                NGX_QUEUES_STORE_RETRY_DELAY_MAX, retry->delays,
                                NGX_QUEUES_STORE_DELAYS_MAX, &retry->ndelays)
            == NGX_OK
-        && ngx_queues_store_policy_parse(statuses,
-                            NGX_QUEUES_STORE_PAUSE_STATUS_MAX, retry->pause_on,
-                            NGX_QUEUES_STORE_PAUSES_MAX, &retry->npauses)
+        && ngx_queues_store_policy_parse(pause_on,
+                                         NGX_QUEUES_STORE_PAUSE_STATUS_MAX,
+                                         retry->pause_on.codes,
+                                         NGX_QUEUES_STORE_STATUSES_MAX,
+                                         &retry->pause_on.count)
+           == NGX_OK
+        && ngx_queues_store_policy_parse(rest, NGX_QUEUES_STORE_ACK_STATUS_MAX,
+                                         retry->acknowledge_on.codes,
+                                         NGX_QUEUES_STORE_STATUSES_MAX,
+                                         &retry->acknowledge_on.count)
            == NGX_OK)
     {
         retry->pause_after = count ? seconds : 0;
@@ -87,27 +97,51 @@ ngx_queues_store_retry_print(ngx_pool_t *pool,
 {
     u_char  *p;
 
-    text->data = ngx_pnalloc(pool, 1 + (retry->ndelays + retry->npauses + 1)
-                                       * (NGX_INT32_LEN + 1));
+    text->data = ngx_pnalloc(pool, (retry->ndelays + retry->pause_on.count
+                                    + retry->acknowledge_on.count + 2)
+                                   * (NGX_INT32_LEN + 1));
     if (text->data == NULL) {
         return NGX_ERROR;
     }
 
     p = ngx_queues_store_policy_print(text->data, retry->delays,
                                       retry->ndelays);
-
-    if (retry->npauses || retry->pause_after) {
-        *p++ = ' ';
-        p = ngx_queues_store_policy_print(p, retry->pause_on, retry->npauses);
-    }
+    *p++ = ' ';
+    p = ngx_queues_store_policy_print(p, retry->pause_on.codes,
+                                      retry->pause_on.count);
+    *p++ = ' ';
 
     if (retry->pause_after) {
-        p = ngx_sprintf(p, " %L", retry->pause_after);
+        p = ngx_sprintf(p, "%L", retry->pause_after);
+    }
+
+    *p++ = ' ';
+    p = ngx_queues_store_policy_print(p, retry->acknowledge_on.codes,
+                                      retry->acknowledge_on.count);
+
+    while (p > text->data && p[-1] == ' ') {
+        p--;
     }
 
     text->len = p - text->data;
 
     return NGX_OK;
+}
+
+
+ngx_uint_t
+ngx_queues_store_has_status(const ngx_queues_store_http_codes_t *statuses,
+    ngx_uint_t status)
+{
+    ngx_uint_t  i;
+
+    for (i = 0; i < statuses->count; i++) {
+        if (statuses->codes[i] == status) {
+            return 1;
+        }
+    }
+
+    return 0;
 }
 
 

@@ -1,9 +1,10 @@
 
 /*
- * The stored forms of a subscription's retry policy, "DELAY,DELAY
- * STATUS,STATUS PAUSE_AFTER", and of its rate limit, "REQUESTS,PERIOD,BURST".
- * An empty text means none.  A policy's last two words are optional.  A queue
- * has the same forms, and its rate limit counts messages.
+ * The stored forms of a subscription's retry policy, "DELAYS PAUSE_ON
+ * PAUSE_AFTER ACKNOWLEDGE_ON" with comma-separated lists, and of its rate
+ * limit, "REQUESTS,PERIOD,BURST".  An empty text means none.  A policy's last
+ * three words may be empty, and it has no trailing space.  A queue has the same
+ * forms, and its rate limit counts messages.
  */
 
 #ifndef _NGX_QUEUES_STORE_POLICY_H_INCLUDED_
@@ -16,9 +17,10 @@
 
 #define NGX_QUEUES_STORE_DELAYS_MAX         20
 #define NGX_QUEUES_STORE_RETRY_DELAY_MAX    86400      /* seconds */
-#define NGX_QUEUES_STORE_PAUSES_MAX         10
-#define NGX_QUEUES_STORE_PAUSE_STATUS_MIN   300
+#define NGX_QUEUES_STORE_STATUSES_MAX       10
+#define NGX_QUEUES_STORE_STATUS_MIN         300
 #define NGX_QUEUES_STORE_PAUSE_STATUS_MAX   599
+#define NGX_QUEUES_STORE_ACK_STATUS_MAX     499
 #define NGX_QUEUES_STORE_PAUSE_AFTER_MIN    60         /* seconds */
 #define NGX_QUEUES_STORE_PAUSE_AFTER_MAX    1209600
 
@@ -31,11 +33,17 @@
 
 
 typedef struct {
-    ngx_uint_t  ndelays;                               /* 0: no policy */
-    uint32_t    delays[NGX_QUEUES_STORE_DELAYS_MAX];   /* seconds */
-    ngx_uint_t  npauses;
-    uint32_t    pause_on[NGX_QUEUES_STORE_PAUSES_MAX]; /* HTTP statuses */
-    int64_t     pause_after;                           /* seconds; 0: never */
+    ngx_uint_t  count;
+    uint32_t    codes[NGX_QUEUES_STORE_STATUSES_MAX];
+} ngx_queues_store_http_codes_t;
+
+
+typedef struct {
+    ngx_uint_t                     ndelays;            /* 0: no policy */
+    uint32_t                       delays[NGX_QUEUES_STORE_DELAYS_MAX];  /* s */
+    ngx_queues_store_http_codes_t  pause_on;
+    int64_t                        pause_after;        /* seconds; 0: never */
+    ngx_queues_store_http_codes_t  acknowledge_on;
 } ngx_queues_store_retry_t;
 
 
@@ -54,6 +62,9 @@ ngx_int_t ngx_queues_store_retry_parse(const ngx_str_t *text,
     ngx_queues_store_retry_t *retry);
 ngx_int_t ngx_queues_store_rate_parse(const ngx_str_t *text,
     ngx_queues_store_rate_t *rate);
+
+ngx_uint_t ngx_queues_store_has_status(
+    const ngx_queues_store_http_codes_t *statuses, ngx_uint_t status);
 
 /* NGX_ERROR: out of memory.  An empty result still has data. */
 ngx_int_t ngx_queues_store_retry_print(ngx_pool_t *pool,

@@ -13,7 +13,7 @@ export async function policies(t) {
     await inDialog(page, "Save").click()
     await dialog(page).waitFor({ state: "detached" })
     const { retryPolicy, rateLimit } = (await t.api("GET", "/subscriptions")).subscriptions[0]
-    return [retryPolicy?.delaysSeconds, retryPolicy?.pauseOn, retryPolicy?.pauseAfterSeconds, rateLimit && Object.values(rateLimit)].map((value) => value ?? null)
+    return [retryPolicy?.delaysSeconds, retryPolicy?.pauseOn, retryPolicy?.pauseAfterSeconds, retryPolicy?.acknowledgeOn, rateLimit && Object.values(rateLimit)].map((value) => value ?? null)
   }
 
   await edit()
@@ -26,13 +26,14 @@ export async function policies(t) {
   t.is(await input("Pause on").getAttribute("aria-invalid"), "true", "an error about a list item is shown at its field")
   await input("Pause on").fill("410")
   await input("Pause after (seconds)").fill("432000")
+  await input("Acknowledge on").fill("302 303")
   await input("Rate limit").fill("1")
   await input("Rate period (seconds)").fill("86400")
-  const wanted = [[5, 90, 7200], [410], 432000, [1, 86400, 1]]
+  const wanted = [[5, 90, 7200], [410], 432000, [302, 303], [1, 86400, 1]]
   t.is(await save(), wanted, "both settings are stored")
 
   await t.api("POST", "/queues/paced/messages", { body: "takes the token" })
-  for (const text of ["5s, 90s, 2h", "5d of failures", "1 request per 1 d, burst 1", "The retries take 7295 seconds", "Next attempt"]) {
+  for (const text of ["5s, 90s, 2h", "5d of failures", "302, 303", "1 request per 1 d, burst 1", "The retries take 7295 seconds", "Next attempt"]) {
     await card.getByText(text).waitFor()
   }
 
@@ -46,8 +47,8 @@ export async function policies(t) {
   }
 
   await edit()
-  for (const label of ["Retry delays", "Pause on", "Pause after (seconds)", "Rate limit"]) await input(label).fill("")
-  t.is(await save(), [null, null, null, null], "empty fields remove them")
+  for (const label of ["Retry delays", "Pause on", "Pause after (seconds)", "Acknowledge on", "Rate limit"]) await input(label).fill("")
+  t.is(await save(), [null, null, null, null, null], "empty fields remove them")
 
   const existing = `whsec_${"a+b/".repeat(8)}`
   await card.getByRole("button", { name: "Pause" }).click()
