@@ -5,12 +5,14 @@
 use strict;
 use warnings;
 
+use Digest::SHA qw/hmac_sha256 hmac_sha256_hex/;
+use MIME::Base64 qw/decode_base64 encode_base64/;
 use Test::More;
 
-use NgxQueues::Docs 'blocks';
+use NgxQueues::Docs qw/block blocks/;
 use NgxQueues::Docs::Guides;
 use NgxQueues::Endpoint;
-use NgxQueues::Process qw/spawn reap slurp free_port/;
+use NgxQueues::Process qw/spawn reap slurp spurt free_port/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
@@ -19,7 +21,7 @@ my $top = $NgxQueues::Process::top;
 my $dir = $guides->dir;
 my $shell = $guides->shell;
 my $server = NgxQueues::Server->new(redis => { clock => 1 },
-                                    http => 'queues_push_allow_localhost on;');
+    http => 'queues_push_allow_localhost on;' . block('docs/guides/customers.md', qr/queues_signature/));
 my $client = $server->client;
 my $project = '/v1/organizations/acme/projects/shop';
 my @blocks = blocks('docs/guides/customers.md');
@@ -45,10 +47,11 @@ ok((grep { $_->{subscriptions} && $_->{subscriptions}[0]{status}{failingSince} }
    'the list shows the failing endpoint');
 
 sub sender {
-    my ($arguments, $max_backlog) = @_;
+    my ($arguments, $max_backlog, $settings) = @_;
 
     my ($result) = $shell->run('QUEUES_PROJECT=acme/shop ENDPOINTS=run/endpoints.sqlite '
                                . 'MAX_BACKLOG=' . ($max_backlog // 1000)
+                               . ' SETTINGS=' . ($settings // '')
                                . " python3 docs/guides/customers/sender.py $arguments");
 
     return $result->{ok} ? $result->{out} : "failed: $result->{out}";
@@ -176,6 +179,54 @@ like(sender('remove acme'), qr/^failed: 409/, 'a removal fails halfway');
 is(sender('emit order.paid evt-6 6'), '', 'which fails no later event');
 $client->delete("$project/queues/other");
 is(sender('remove acme'), '', 'and it is repeated');
+
+# Adds an endpoint with the settings in a row of "Move from another sender".
+
+my $guide = slurp("$top/docs/guides/customers.md");
+my $key = 'Secret42' x 4;
+
+sub add_moved {
+    my ($name, $row) = @_;
+
+    my ($settings) = $guide =~ /^\| [^|]*\Q$row\E.*?`(\{.*\})`/m;
+
+    spurt("$dir/run/moved.json", $settings =~ s/SECRET/whsec_$key/r);
+
+    return sender("add $name http://localhost:" . $endpoint->port . "/$name $name", 10, 'run/moved.json');
+}
+
+sub first_request {
+    my ($name) = @_;
+
+    return wait_for { ($endpoint->requests("/$name"))[0] } 30;
+}
+
+add_moved(kept => 'Standard Webhooks');
+spurt("$dir/run/large.json", '"' . 'a' x 900_000 . '"');
+sender('emit kept large - <run/large.json');
+
+my ($headers, $body) = @{ first_request('kept') }{qw/headers body/};
+my $mac = hmac_sha256("large.$headers->{'webhook-timestamp'}.$body", decode_base64($key));
+
+is($headers->{'webhook-signature'}, 'v1,' . encode_base64($mac, ''), 'only the kept secret signs');
+cmp_ok(length $body, '>', 900_000, 'a large event arrives');
+like(add_moved(kept => "like GitHub's"), qr/SETTINGS was not applied/, 'an existing endpoint');
+
+my ($change) = $guide =~ /`(queuectl subscriptions update NAME .*?) FILE`/;
+
+add_moved(changed => "like GitHub's");
+$shell->run('queuectl subscriptions pause changed -p acme/shop');
+sender('emit changed waiting 1');
+spurt("$dir/run/new.secret", 'new-secret');
+$shell->run($change =~ s/NAME/changed/r . ' run/new.secret -p acme/shop',
+            'queuectl subscriptions resume changed -p acme/shop');
+($headers, $body) = @{ first_request('changed') }{qw/headers body/};
+is($headers->{'x-hub-signature-256'}, 'sha256=' . hmac_sha256_hex($body, 'new-secret'),
+   'a paused backlog gets the new secret');
+
+add_moved(redirects => 'a redirect after');
+$endpoint->on('/redirects', { status => 302 });
+is(sender('test redirects'), "The endpoint returned 302.\n", 'a redirect counts as delivered');
 
 my ($twice) = $shell->run(<<'END');
 QUEUES_PROJECT=acme/shop ENDPOINTS=run/twice.sqlite \

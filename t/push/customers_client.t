@@ -7,7 +7,7 @@
 use strict;
 use warnings;
 
-use Digest::SHA qw/hmac_sha256 hmac_sha256_hex/;
+use Digest::SHA 'hmac_sha256';
 use Encode 'decode_utf8';
 use IO::Socket::INET;
 use JSON::PP qw/decode_json encode_json/;
@@ -90,8 +90,7 @@ for my $name (@NAMES) {
         target => { url => "http://localhost:$app_port/webhooks/$name", format => 'raw' } });
     $admin->post(project . "/queues/$name/messages", {
         body => decode_utf8($BODY),
-        attributes => { type => 'member', eventId => 'evt-1',
-                        signature => 'sha256=' . hmac_sha256_hex($BODY, $SECRET) } });
+        attributes => { type => 'member', eventId => 'evt-1' } });
 
     my $error = wait_for { subscription($admin, $name)->{status}{lastError} };
 
@@ -100,7 +99,7 @@ for my $name (@NAMES) {
     my ($settings) = slurp("$top/$GUIDE") =~ /`(\{.*\})` \| `\Q$LIBRARIES{$name}\E`/;
 
     is($admin->patch(subscription_path($name),
-                     { target => decode_json($settings =~ s/SECRET/$SECRET/r) })->{status},
+                     { target => decode_json($settings =~ s/SECRET/$SECRET/r)->{target} })->{status},
        200, "$name gets the guide's settings");
 }
 

@@ -11,6 +11,9 @@ resend NAME MESSAGE_ID     Retry one of them
 replay NAME TYPE ID JSON   Send a delivered event again
 attempts NAME              List the attempts that reports.py has stored
 test NAME [SECONDS]        Send a test event, and wait for its report
+
+With SETTINGS=FILE, add merges that JSON object into the new subscription.
+If JSON is -, it is read from standard input.
 """
 
 import inspect
@@ -32,6 +35,7 @@ API = f"{os.environ['QUEUES_URL']}/v1/organizations/{ORG}/projects/{PROJECT}"
 MAX_BACKLOG = int(os.environ.get("MAX_BACKLOG", 10_000))
 REPORTS = "webhook-reports"
 MAX_REPORTS = 100_000
+MAX_EVENT_BYTES = 1_048_576
 DAY = 86_400
 
 
@@ -105,22 +109,37 @@ def create_queue(name: str, **settings: Any) -> None:
     api("POST", "/queues", {"name": name, **settings}, ignore="queue_exists")
 
 
+def read_settings() -> dict[str, Any]:
+    if not os.environ.get("SETTINGS"):
+        return {}
+    with open(os.environ["SETTINGS"], encoding="utf-8") as file:
+        settings = json.load(file)
+    if not (isinstance(settings, dict)
+            and isinstance(settings.get("target", {}), dict)):
+        sys.exit("SETTINGS and its target must be JSON objects.")
+    return settings
+
+
 def add(name: str, url: str, *types: str) -> None:
     """Safe to repeat. An Idempotency-Key would outlast a removal."""
+    settings = read_settings()
     create_queue(REPORTS, maxBacklog=MAX_REPORTS)
     if not is_endpoint(name):
         reserve(name)
     create_queue(f"{name}-dead", retentionSeconds=14 * DAY)
     create_queue(name, maxBacklog=MAX_BACKLOG, retentionSeconds=7 * DAY,
+                 maxMessageBytes=MAX_EVENT_BYTES,
                  deduplicationWindowSeconds=3600, redrivePolicy={
                      "deadLetterQueueId": f"{name}-dead",
                      "maxReceiveCount": 20})
     created = api("POST", "/subscriptions", {
         "queueId": name, "reportQueueId": REPORTS,
-        "target": {"url": url, "format": "raw",
-                   "attributeHeaders": {"webhook-id": "eventId"}},
         "retryPolicy": {"delaysSeconds": [5, 300, 7200], "pauseOn": [410],
                         "pauseAfterSeconds": 5 * DAY},
+        **settings,
+        "target": {"url": url, "format": "raw",
+                   "attributeHeaders": {"webhook-id": "eventId"},
+                   **settings.get("target", {})},
     }, ignore="subscription_exists")
     subscription = created or subscription_of(name)
     if not created and subscription["target"].get("url") != url:
@@ -136,6 +155,9 @@ def add(name: str, url: str, *types: str) -> None:
         "DELETE FROM endpoints WHERE name = ? AND queue != ?", [name, queue])
     print(created["standardWebhooksSecret"] if created
           else "The endpoint exists. If its secret is lost, rotate it.")
+    if settings and not created:
+        print("SETTINGS was not applied. To change an existing endpoint: "
+              f"queuectl subscriptions update {name}", file=sys.stderr)
 
 
 def remove(name: str) -> None:
@@ -270,6 +292,8 @@ if __name__ == "__main__":
     if command not in (add, emit) and not is_endpoint(arguments[0]):
         sys.exit(f"There is no endpoint {arguments[0]}.")
     try:
+        if command in (emit, replay) and arguments[-1] == "-":
+            arguments[-1] = sys.stdin.read()  # an argument has at most 128 KiB
         command(*arguments)
     except (OSError, ValueError) as error:
         sys.exit(str(error))
