@@ -9,6 +9,7 @@ use warnings;
 my @elsewhere = (
     ['docs/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
     (map { ['docs/guides/sqs.md', $_, qr/./, 't/docs/guides_sqs.t'] } qw/sh python yaml/),
+    (map { ['docs/jobs/frameworks.md', $_, qr/./, 't/docs/guides_frameworks.t'] } qw/php ruby yaml/),
     (map { ['docs/migrate.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python ruby js ts/),
     (map { ['docs/testing.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python/),
     ['docs/api/queen.md', 'json', qr/"leaseId"|"noop"|"type"|"lease_expires_at"/,
