@@ -39,7 +39,7 @@ sub work {
 my $schedules = [ { name => 'sync', everySeconds => 1, overlap => 'skip' } ];
 
 wait_for { queue('blocked', schedules => $schedules)->receive(visibilityTimeoutSeconds => 43_200) };
-queue('mailing', rateLimit => { messages => 2, perSeconds => 60, burst => 2 })->send(('x') x 120);
+queue('mailing', rateLimit => { messages => 2, periodSeconds => 60, burst => 2 })->send(('x') x 120);
 queue('address')->send(('x') x 50);
 $site->subscribe(queue => queue('customer', maxBacklog => 3), retryPolicy => { delaysSeconds => [5], pauseOn => [410] })
     ->on({ status => 410 });
