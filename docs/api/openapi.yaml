@@ -1061,7 +1061,7 @@ components:
       properties:
         workerId: {type: string, pattern: '^[ -~]{1,128}$'}
         name: {type: string, pattern: '^[ -~]{1,128}$'}
-        state: {type: string, enum: [starting, running, stopped], default: running}
+        state: {type: string, enum: [starting, running, stopped], description: 'Default: running'}
         concurrency: {type: integer, minimum: 0, maximum: 1000000}
         running: {type: integer, minimum: 0, maximum: 1000000}
         schedules:

@@ -21,7 +21,7 @@ local count, total, pruned_at = 0, 0, 0
 local base                      -- the lowest total since start_growth(), or nil
 
 local finished = {}             -- root → { bytes, at } of its records
-local finished_total = 0
+local finished_total, finished_count = 0, 0
 
 
 local function replace(root, entry)
@@ -42,6 +42,7 @@ end
 
 function Footprint.record_finished(root, bytes, now)
     finished_total = finished_total + bytes - (finished[root] and finished[root].bytes or 0)
+    finished_count = finished_count + (bytes ~= 0 and 1 or 0) - (finished[root] and 1 or 0)
     finished[root] = bytes ~= 0 and { bytes = bytes, at = now } or nil
 end
 
@@ -93,6 +94,12 @@ function Footprint.finished_total(now)
     prune(now)
 
     return finished_total
+end
+
+
+-- How many other projects have such records.
+function Footprint.others_with_finished(root)
+    return finished_count - (finished[root] and 1 or 0)
 end
 
 

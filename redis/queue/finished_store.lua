@@ -40,6 +40,8 @@ local MAX_SLACK = 32768         -- bytes
 local AGE_TOLERANCE = 1 / 16    -- between queues, so that a step removes many records
 local YOUNG = 60000             -- ms: a sender may still wait for such a record
 local SIZES_PAGE = '128'        -- queues that an eviction compares
+local OLDEST_PAGE = '32'        -- queues among which it looks for old records
+local QUIET = 1 / 4             -- of the average queue's records
 local STEP = 200                -- records removed together
 local MAX_STEPS = 25            -- per eviction
 local RENEWAL = 60000           -- ms between updates of the schedule and the deadline
@@ -191,6 +193,25 @@ local function read_sizes(root, search, writer)
 end
 
 
+-- Returns the name of the store with the oldest records, and their latest finish time.  It
+-- skips quiet queues, which would lose all their records and free little.
+local function find_oldest(root, sizes, total)
+    local now, ages = Context.now(), try('ZRANGE', root .. ':fo', '0', OLDEST_PAGE, 'WITHSCORES')
+    local least = ages[1] and QUIET * total / call('ZCARD', root .. ':fo')
+
+    for index = 1, #ages, 2 do
+        local name, oldest, _, next_oldest = unpack(ages, index, index + 3)
+
+        sizes[name] = tonumber(sizes[name]) or read_bytes(root, name)
+
+        if sizes[name] >= least then
+            return name, max(tonumber(next_oldest) or now,
+                             oldest + math.abs(now - oldest) * AGE_TOLERANCE)
+        end
+    end
+end
+
+
 -- Returns the name of the store that must lose records, and their latest finish time.  That
 -- is the largest, unless a small burst would then evict its own results.
 local function choose_store(root, search, sizes, total)
@@ -202,17 +223,17 @@ local function choose_store(root, search, sizes, total)
         end
     end
 
-    if most > 0 and (2 * most >= total
-        or now - (tonumber(try('ZSCORE', root .. ':fo', search.largest)) or 0) >= YOUNG)
+    if most == 0 or 2 * most < total
+        and now - (tonumber(try('ZSCORE', root .. ':fo', search.largest)) or 0) < YOUNG
     then
-        return search.largest, 2 * now      -- also after the clock went back
+        local name, finished_by = find_oldest(root, sizes, total)
+
+        if name then
+            return name, finished_by
+        end
     end
 
-    local name, oldest, _, next_oldest = unpack(try('ZRANGE', root .. ':fo', '0', '1',
-                                                    'WITHSCORES'))
-
-    return name, name and max(tonumber(next_oldest) or now,
-                              oldest + math.abs(now - oldest) * AGE_TOLERANCE)
+    return most > 0 and search.largest, 2 * now     -- also after the clock went back
 end
 
 
@@ -304,6 +325,23 @@ local function read_cap()
 end
 
 
+-- Returns a project's room in a crowded Redis, and what other projects take of the reserve.
+-- Above 90%, it gets what they leave of that, or else an equal share.
+local function crowded_room(root, own, added)
+    local room = read_cap() * CROWDED_PART
+
+    if free > 0 or not Admission.check_reserve(added) then
+        return room, 0
+    end
+
+    local reserve = maxmemory * RESERVE_SHARE
+    local others = max(0, Footprint.finished_total(Context.now()) - own)
+    local share = reserve / (1 + Footprint.others_with_finished(root))
+
+    return min(room, max(reserve - others, share)), others
+end
+
+
 -- Returns the bytes that a project's records may take, now that so many are added.  If Redis
 -- is crowded, new records replace old ones.  Otherwise those of many projects could fill it.
 local function capacity_for(root, bytes)
@@ -315,15 +353,11 @@ local function capacity_for(root, bytes)
         return capacity
     end
 
-    local own, room = read_bytes(root, TOTAL), capacity * CROWDED_PART
+    local own = read_bytes(root, TOTAL)
+    local room, others = crowded_room(root, own, bytes)
 
-    if Admission.check_reserve(bytes) then
-        local others = max(0, Footprint.finished_total(Context.now()) - own)
-
-        room = min(room, maxmemory * RESERVE_SHARE - others)
-    end
-
-    return min(capacity, max(own, room))
+    -- The other projects give up their excess only at their next maintenance.
+    return min(capacity, max(own, min(room, 2 * maxmemory * RESERVE_SHARE - others)))
 end
 
 
@@ -470,9 +504,10 @@ end
 -- Returns the ms until the next check.
 local function give_way(root)
     local total = read_bytes(root, TOTAL)
-    local spare = total - read_cap() * CROWDED_PART
 
     report_total(root, total)
+
+    local spare = total - crowded_room(root, total, 1)
 
     if maxmemory == math.huge then
         return math.huge

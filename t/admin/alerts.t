@@ -43,7 +43,7 @@ queue('mailing', rateLimit => { messages => 2, periodSeconds => 60, burst => 2 }
 queue('address')->send(('x') x 50);
 $site->subscribe(queue => queue('customer', maxBacklog => 3), retryPolicy => { delaysSeconds => [5], pauseOn => [410] })
     ->on({ status => 410 });
-$site->subscribe(queue => queue('reporting'), reportQueueId => queue('reports')->name);
+$site->subscribe(queue => queue('reporting'), format => 'raw', reportQueueId => queue('reports')->name);
 $server->client->delete(queue('reports')->path);
 
 for my $minute (1 .. $MINUTES) {

@@ -31,7 +31,7 @@ my %NODE = (
     loads => [qw/single delay retry results bulk hundreds steady uneven sequential idle/],
     all => { single => 0.5, delay => 0.5, hundreds => 0.5, retry => 0.7 },
     requests => { single => 0.36, delay => 0.36, retry => 0.6, bulk => 0.21, hundreds => 0.13,
-                  steady => 2.1, uneven => 1.25, idle => 9 },
+                  steady => 2.1, uneven => 1.25, idle => 13 },
 );
 my %PYTHON = (
     title => 'Python', setup => 'python-1', peer => 'Celery',

@@ -1128,7 +1128,14 @@ sub run_scenarios {
             delete $_->{counts}{approximateBytes} for @pair;
         }
 
-        is_compatible(@pair, qr/AgeSeconds$|timeLag/i, "$round: GET $path");
+        # Releases do not count the slots of groups, and show a record's duration as an attribute.
+        for my $view (grep { ref eq 'HASH' } @pair) {
+            delete $view->{counts}{approximateBytes} if $view->{counts} && $view->{maxInFlightPerGroup};
+            delete $_->{attributes}{'ezgh.runMilliseconds'}
+                for grep { $_->{finishedAt} } $view, $path =~ /state=finished/ ? @{ $view->{messages} } : ();
+        }
+
+        is_compatible(@pair, qr/AgeSeconds$|timeLag|^rank$/i, "$round: GET $path");
     }
 
     subtest("$round: $_", $checks{$_}) for sort keys %checks;

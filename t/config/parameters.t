@@ -86,7 +86,7 @@ sub check_row {
     }
 
     my $form = $name =~ /^(?:attribute|set_header)$/ ? 'NAME:VALUE'
-             : $name =~ /^(?:fair_groups|priorities|content_deduplication)$/ ? 'on' : 'VALUE';
+             : $name =~ /^(?:fair_groups|priorities|finished_bodies|content_deduplication)$/ ? 'on' : 'VALUE';
 
     is(logged("$start $name="),
        $may_be_empty{$key} ? 'loads'

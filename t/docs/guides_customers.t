@@ -202,7 +202,7 @@ sub first_request {
 }
 
 add_moved(kept => 'Standard Webhooks');
-spurt("$dir/run/large.json", '"' . 'a' x 900_000 . '"');
+spurt("$dir/run/large.json", '"' . "\xd0\xb6" x 450_000 . '"');
 sender('emit kept large - <run/large.json');
 
 my ($headers, $body) = @{ first_request('kept') }{qw/headers body/};

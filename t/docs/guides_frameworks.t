@@ -86,6 +86,9 @@ subtest Rails => sub {
     is($sqs->call(GetQueueAttributes => @queue, AttributeNames => ['All'])->{Attributes}{VisibilityTimeout},
        30, 'the key can read the timeout for heartbeats');
 
+    is(output_of(@rails, 'test'), "nil\n[]\n", "an application's tests keep their adapter");
+    is(output_of(@rails, 'retries'), "3\ntrue\n", 'only Sidekiq classes with retries are retried');
+
     my @sends = map { decode_json($_) } output_of(@rails, 'send') =~ /^\{.*/mg;
 
     is(join(' ', map { sprintf '%.0f', $_->{DelaySeconds} / 3600 } @sends), '0 24', 'the delays, in hours');

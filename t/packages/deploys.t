@@ -120,6 +120,7 @@ scenario $server, 'why a job failed', sub {
 
     like($_->{stack}, qr/\Aat \S*(?:run|finish) \(\S+driver\.\w+:\d+\)$/m, 'the innermost frame is first') for $retrying, $dead;
     like($retrying->{stack}, qr/\A(?!.*hidden).*^caused by TypeError$/ms, 'a cause has no message');
+    unlike($retrying->{stack}, qr{src/clients}, "the package's frames are omitted");
     like($retrying->{lastFailure}, qr/^worker: job: \w*Error: no\z/, 'the reason has neither');
     like($unknown->{lastFailure}, qr/no handler for "?jbo/, 'a missing handler is named');
     is($app->total('failedAttempts'), 2, 'and is no failure');

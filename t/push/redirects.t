@@ -15,7 +15,8 @@ use NgxQueues::Wait;
 
 my $site = NgxQueues::Push->new(
     http => 'limit_req_zone all zone=once:32k rate=1r/m; limit_req_log_level info;',
-    server => targets(limited => 'limit_req zone=once; limit_req_status 403; try_files /none =404;'));
+    server => targets(limited => 'limit_req zone=once; limit_req_status 403; try_files /none =404;',
+                      intercepted => 'proxy_intercept_errors on; error_page 404 /x; proxy_pass http://127.0.0.1:%%PORT%%/none;'));
 my $start = 'The endpoint returned 308. Redirects are not followed.';
 
 # Returns the subscription after one failed delivery.
@@ -115,6 +116,13 @@ my $limited = subscribe($site, 'limited', %policy, format => 'raw');
 $limited->send('a', 'b');
 like((wait_for { $limited->status->{lastError} })->{message}, qr/limit_req/,
      'a rejection by limit_req is not acknowledged');
+
+for my $case ([ raw => 'ok' ], [ batch => 'http 404' ]) {
+    my $hook = subscribe($site, 'intercepted', %policy, format => $case->[0]);
+
+    $hook->send('event');
+    is(outcome($hook), $case->[1], "$case->[0]: nginx has discarded the body");
+}
 
 $site->finish;
 

@@ -116,6 +116,10 @@ subtest 'the list of workers' => sub {
     is(start('a')->{status}, 429, 'a full project takes no schedule');
     check_in($_) for 1 .. 12;
     is(scalar listed(), 10, 'but lists ten workers');
+    $clock->advance(1);
+    set_schedules($queue);
+    $queue->post('/purge');
+    is(check_in(1, 'a', 'starting')->{status} . stored(), 200, "one that still waits leaves an operator's later list");
 };
 
 subtest 'permissions' => sub {
@@ -164,6 +168,7 @@ subtest 'priorities, and a fetched list' => sub {
 
     fresh(priorities => \1, schedules => [ { name => 'a', cron => '@yearly', priority => 7 } ]);
     expect($client->patch($queue->path, { priorities => \0 }), 200);
+    expect(set_schedules($queue, @{ schedules($queue) }), 200);
     expect($queue->post('/schedules/a/run-now', {}), 201);
     is(scalar(() = $queue->receive), 1, 'the runs continue without priorities');
 };

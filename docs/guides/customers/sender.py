@@ -170,8 +170,10 @@ def remove(name: str) -> None:
 
 def send(name: str, event_type: str, event_id: str, data: str, key: str) -> str:
     """Returns the message id, or "" if the endpoint's queue is full."""
-    body = json.dumps(
-        {"id": event_id, "type": event_type, "data": json.loads(data)})
+    event = {"id": event_id, "type": event_type, "data": json.loads(data)}
+    # Escapes can triple the size, and only a lone surrogate needs one.
+    body = json.dumps(event, ensure_ascii=False).encode(
+        errors="backslashreplace").decode()
     sent = api("POST", f"/queues/{name}/messages", {
         "body": body, "attributes": {"eventId": event_id, "type": event_type},
     }, key=key, ignore="queue_full")

@@ -413,6 +413,9 @@ ngx_queues_push_location_no_response(ngx_queues_push_attempt_t *a, ngx_int_t rc)
     if (u && (ngx_int_t) u->headers_in.status_n == rc) {
         ngx_queues_push_fields_copy(&a->response, &u->headers_in.headers);
 
+        /* the intercepted body may have listed failed messages */
+        a->response.truncated = !a->request.status_decides;
+
     } else if (u && rc == NGX_HTTP_GATEWAY_TIME_OUT) {
         ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_TIMEOUT,
                                      "The location's upstream timed out.");

@@ -1,4 +1,4 @@
-# ruby rails.rb send|RECEIPT_HANDLE
+# ruby rails.rb send|test|retries|RECEIPT_HANDLE
 #
 # Runs the Rails files of docs/jobs/frameworks.md, which are in $APP. Debian has no Shoryuken,
 # so stand-ins for it and Active Job print each send. Sidekiq is real.
@@ -7,6 +7,10 @@ require "json"
 require "ostruct"
 require "sidekiq"
 require "yaml"
+
+module Rails
+  def self.env = OpenStruct.new(test?: ARGV[0] == "test")
+end
 
 module Aws
   module SQS
@@ -41,6 +45,8 @@ module ActiveJob
       @time = wait_until.to_f
     end
 
+    def logger = Logger.new(nil)
+
     def perform_later(*arguments)
       Base.queue_adapter.enqueue_at({ QueueUrl: @queue, MessageBody: arguments.to_json }, @time)
     end
@@ -59,11 +65,21 @@ Dir["#{ENV.fetch("APP")}/*.rb"].each { |initializer| load initializer }
 class InvoiceJob
   include Sidekiq::Job
   sidekiq_options queue: YAML.load_file("#{ENV.fetch("APP")}/shoryuken.yml")["queues"].first
+
+  def perform = raise("declined")
 end
 
 if ARGV[0] == "send"
   InvoiceJob.perform_async(1)
   InvoiceJob.perform_in(86_400, 2)
+elsif ARGV[0] == "test"
+  p ActiveJob::Base.queue_adapter, Sidekiq.client_middleware.to_a
+elsif ARGV[0] == "retries"
+  [false, 0, 3, true].each do |retries|
+    SidekiqClassJob.allocate.perform("InvoiceJob", "[]", retries)
+  rescue RuntimeError
+    puts retries
+  end
 else
   Shoryuken.exception_handlers.first.call(RuntimeError.new("card declined"), nil, OpenStruct.new(receipt_handle: ARGV[0]))
 end

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# Version 0.6.0 retries a status in acknowledgeOn, and a policy that it stores has none.
+# Version 0.6.0 retries a status in acknowledgeOn, and a different policy that it stores has none.
 
 use strict;
 use warnings;

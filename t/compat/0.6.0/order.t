@@ -106,6 +106,7 @@ subtest 'no workload loses a job unless both releases do' => sub {
     }
 
     note("$_ loses jobs in $losing{$_} workloads") for sort keys %losing;
+    ok($losing{'0.6.0'} > $losing{current}, 'the workloads are hard enough to show a difference');
 };
 
 # Returns the commands of each step, from the second of two rounds.

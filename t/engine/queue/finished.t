@@ -160,6 +160,16 @@ subtest 'a burst does not evict its own results' => sub {
     is(scalar records_of($others[0]), 0, 'the oldest have gone');
 };
 
+subtest 'two busy queues' => sub {
+    local $NgxQueues::Functions::limit = $LIMIT;
+
+    my ($quiet, @busy) = (fresh_queue(), map { create("q$_", fr => 3600) } 1, 2);
+
+    run_jobs($quiet, 1);
+    reply_to($_, 'x' x 20_000, start_jobs($_, 1)) for (@busy) x 10;
+    is(scalar records_of($quiet), 1, "leave a quiet queue's only record");
+};
+
 subtest 'more queues than an eviction compares' => sub {
     local $NgxQueues::Functions::limit = 8 * $LIMIT;
 
@@ -194,7 +204,8 @@ subtest 'above 90% of maxmemory' => sub {
 
     $r->call(qw/CONFIG SET maxmemory/, $maxmemory);
     advance(1);
-    reply_to($queue, 'ok', $_) for @jobs;
+
+    my $share = sub { sum0(map { $r->call('HGET', "$_:fb", 'total') // 0 } $root, keys %others) / $maxmemory };
 
     for my $project (keys %others) {
         local $NgxQueues::Functions::root = $project;
@@ -203,13 +214,20 @@ subtest 'above 90% of maxmemory' => sub {
         reply_to(@{ $others{$project} });
     }
 
+    reply_to($queue, 'ok', $_) for @jobs;
+    is(scalar records_of($queue), 10, 'ten small results are kept beside busy projects');
+    advance(60);
+
+    for my $project ($root, keys %others) {
+        local $NgxQueues::Functions::root = $project;
+
+        tend();
+    }
+
     $r->call(qw/CONFIG SET maxmemory 0/);
     delete $r->{damage};
-
-    my $share = sum0(map { $r->call('HGET', "$_:fb", 'total') // 0 } $root, keys %others) / $maxmemory;
-
-    is(scalar records_of($queue), 10, 'ten small results are kept');
-    ok($share > 0.01 && $share <= 0.02, "all projects share 2%: $share");
+    ok($share->() > 0.01 && $share->() <= 0.02, 'which then leave all projects 2%: ' . $share->());
+    is(scalar records_of($queue), 10, 'the small results stay');
 };
 
 subtest 'records leave an archive its share' => sub {

@@ -39,7 +39,7 @@ sub page {
     splice @rest, 0, 3 * $largest;
 
     while (my @row = splice @rest, 0, 23) {
-        splice @rest, 0, 7 * $row[-1];      # the problems
+        splice @rest, 0, 8 * $row[-1];      # the problems
         push @{ $page{names} }, $row[0];
         $page{of}{ $row[0] } = {
             kind => $row[1], counts => "@row[2 .. 4]", oldest => $row[5],

@@ -61,6 +61,15 @@ class Backend(unittest.TestCase):
             backend.worker().drain()
         return enqueued.task.get_result(enqueued.id)
 
+    @with_options(queues={"default": {"fair_groups": True, "schedules": [
+        {"name": "plain", "cron": "@yearly"},
+        {"name": "grouped", "cron": "@yearly", "group_id": "g"}]}})
+    def test_a_schedule_has_the_priority_of_tasks(self):
+        backend.worker().drain()
+        schedules = Queue("default").request("GET")["schedules"]
+        self.assertEqual([each.get("priority") for each in schedules],
+                         [4, None])
+
     def test_a_result(self):
         for project in "o/plain", "o/packed":
             os.environ["QUEUES_PROJECT"] = project

@@ -113,8 +113,10 @@ class Backend(BaseTaskBackend):
         settings = QUEUE_DEFAULTS | self.options.get("queues", {}).get(name, {})
         if settings["priorities"] and settings.get("schedules"):
             # Otherwise their runs would wait behind every task.
-            settings["schedules"] = [{"priority": DEFAULT_LEVEL, **each}
-                                     for each in settings["schedules"]]
+            settings["schedules"] = [
+                each if "group_id" in each
+                else {"priority": DEFAULT_LEVEL, **each}
+                for each in settings["schedules"]]
         return Queue(name, **settings)
 
     def _find(self, name: str, id: str) -> JobStatus | None:
