@@ -125,7 +125,8 @@ _queuectl() {
     case $command/$before in
         'logs '*/--group|'logs '*/-g)   value=groups ;;
         'logs '*/--partition)           value=partitions ;;
-        peek/--state|peek/-s)           value+=' finished' ;;
+        peek/--state|peek/-s|'messages search'/--state|'messages search'/-s)
+            value+=' finished' ;;
         'messages run-now'/--state|'messages run-now'/-s)
             value='retrying delayed' ;;
     esac
@@ -147,7 +148,7 @@ _queuectl() {
                     || value='endpoint project key key-file cacert' ;;
             *'queues get'|*'queues update'|*'queues delete'|*'queues purge'|\
             *'queues pause'|*'queues resume'|'messages '?*|\
-            *'queues history'|\
+            *'queues history'|*'queues workers'|*'queues run-schedule'|\
             *'queues redrive'|'subscriptions '[!l]*|send|receive|drain|peek)
                 [ $arguments -gt 0 ] || value=queues ;;
             *'topics get'|*'topics update'|*'topics delete'|\

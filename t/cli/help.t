@@ -213,6 +213,7 @@ is(complete(qw/topics subscribe news s --dead-letter-topic v/), 'views', 'of fla
 is(complete(qw/subs seek mine --snapshot/, ''), 'before', 'snapshots');
 is(complete(qw/subs get/, ''), 'mine yours', 'their subscriptions');
 is(complete(qw/subs push-to mine/, ''), 'none', 'and where they are pushed to');
+is(complete(qw/messages search orders --state f/), 'finished', 'a search covers finished jobs');
 is(complete(qw/peek orders --state/, ''), 'delayed finished inFlight retrying running visible', 'values');
 is(complete(qw/messages run-now orders --state/, ''), 'delayed retrying', 'of one command');
 is(complete(qw/queues pause p/), 'payments', 'queues to pause');

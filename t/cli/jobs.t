@@ -1,10 +1,11 @@
 #!/usr/bin/perl
 
-# queuectl with unique jobs, schedules, priorities, progress and finished jobs.
+# queuectl with unique jobs, schedules, priorities, progress, finished jobs, names and workers.
 
 use strict;
 use warnings;
 
+use Digest::SHA 'sha256_hex';
 use JSON::XS 'encode_json';
 use Test::More;
 
@@ -17,6 +18,7 @@ use NgxQueues::Server;
 use NgxQueues::Wait;
 
 my $server = NgxQueues::Server->new(
+    keys => [sha256_hex('qk_no_peek') . ' no-peek queues.get o/p/*'],
     http => 'queues_queue o/p/timed; queues_schedule weekly o/p/timed every=7d;');
 my $cli = NgxQueues::Cli->new(server => $server);
 my $endpoint = NgxQueues::Endpoint->new(plain => 1);
@@ -51,6 +53,9 @@ subtest 'keepUnfinished' => sub {
     my @running = $queue->receive;
 
     is(out($send), "sent $id (duplicate)\n", 'a running job holds its key');
+    like(outcome('messages get unique --job-key sync'), qr/^3 queuectl: .*is running; .* get unique $id$/s,
+         'a get by key names it');
+    unlike(outcome('messages get unique --job-key syn'), qr/running/, 'but not for another key');
     $queue->ack(@running);
     unlike(out($send), qr/duplicate/, 'until it has finished');
 };
@@ -174,6 +179,69 @@ subtest 'finished jobs' => sub {
     $endpoint->on('*', { body => '{"state":"visible"}' }, { body => '{"state":"deleted","finishedAt":"now"}' });
     is($mock->ok(qw/messages get kept --wait 1h --json/, $text)->{json}[0]{state}, 'deleted',
          'a wait that the server ends early is repeated');
+};
+
+subtest 'names, stacks and bodies' => sub {
+    my $queue = create('named', '--finished-retention 1d');
+    my ($hostile, $shown) = ("<b>%s\e[2J", qr/<b>%s\\u001b\[2J/);
+
+    out('send named ann --job-name welcome -a shop=7');
+    is_deeply($cli->ok(qw/receive named --ack --json/)->{json}[0]{attributes},
+              { 'job.name' => 'welcome', shop => 7 }, '--job-name');
+    like(outcome("send named $_"), qr/^2 .*--job-name/, $_)
+        for 'x --job-name=', 'x --job-name a -a job.name=b', '--jsonl --job-name a';
+    like(outcome('messages search named ann'), qr/add --state finished/, 'a search points to finished jobs');
+    like(outcome('messages search named ann -s finished'), qr/^0 .*1 finished job has no body.*finishedBodies/s,
+         'and says what it cannot find');
+    like(out('queues update named --finished-bodies on'), qr/^Finished bodies +on$/m, 'the setting');
+
+    my ($id) = out("send named $hostile --job-name $hostile --job-key k") =~ /^sent (\S+)$/;
+
+    like(out('queues get named'), qr/^$id .* $shown: $shown /m, 'a row has the name, as text');
+    expect($server->client->post('/v1/receipts/visibility', { entries => [{
+        receiptHandle => ($queue->receive)[0]{receiptHandle}, visibilityTimeoutSeconds => 3600,
+        reason => 'broken', stack => "at $hostile\nat main" }] }), 200);
+    like(out("messages get named $id"), qr/^Stack +at $shown\n +at main$/m, 'the stack, as text');
+    like(outcome('messages get named --job-key k'), qr/^3 .*is retrying; .* $id$/s, 'the key names its retry');
+    like(outcome("$_ --quiet", out("messages get named $id --json")), qr/\A0 (?!.*stack)/s, "$_ skips the stack")
+        for 'messages import unique', 'send unique --jsonl';
+
+    my $no_peek = { env => { QUEUES_KEY => 'qk_no_peek' } };
+    my $overview = $cli->ok($no_peek, qw/queues get named/);
+
+    unlike($overview->{out} . $overview->{err}, qr/<b>|permission/, 'a key that cannot peek gets no rows');
+    is($cli->run($no_peek, split)->{status}, 4, 'and no stack or body')
+        for "messages get named $id", 'messages search named b -s finished';
+
+    out('messages run-now named');
+    $queue->ack($queue->receive);
+    like(out('messages search named <b> -s finished --newest'), qr/^Duration +\d+\.\d{3}s\n.*^Body +$shown$/ms,
+         'a finished job has its duration and body');
+    like(outcome('messages delete named --match b -s finished --yes'), qr/^2 /, 'but cannot be deleted');
+};
+
+subtest 'workers and extra runs' => sub {
+    my $queue = create('extra', '--priorities on');
+
+    like(outcome('queues workers extra'), qr/^0 queuectl: No worker has checked in/, 'no workers');
+    expect($queue->post('/workers', { workerId => 'a', name => '<b>%s', running => 2, concurrency => 5 }), 200);
+    like(out('queues workers extra'), qr/^<b>%s +2 +5 +\S+Z +\S+Z$/m, 'a worker');
+    is($cli->ok(qw/queues workers extra --json/)->{json}[0]{workerId}, 'a', '--json');
+    $endpoint->on('*', { body => encode_json({ workers => [{ name => "\e[2J" }] }) });
+    like($mock->ok(qw/queues workers extra/)->{out}, qr/^\\u001b\[2J +- +- /m, 'its name stays text');
+
+    out('queues update extra --schedules-file -', '[{"name":"sync","cron":"0 9 29 2 *","overlap":"skip","priority":3}]');
+
+    my ($id) = out('queues run-schedule extra sync') =~ /^sent (\S+)$/;
+
+    like(out('queues get extra'), qr/^$id .* sync: .*^Schedule .*last job $id, priority 3/ms, 'an extra run');
+    like(out('queues run-schedule extra sync'), qr/^skipped: .*$id/, 'does not overlap');
+    ok($cli->ok(qw/queues run-schedule extra sync --json/)->{json}[0]{duplicate}, '--json');
+    like(outcome('queues run-schedule extra typo'), qr/^3 .*schedule_not_found/, 'an unknown schedule');
+
+    $endpoint->on('*', { status => 404, body => '{"error":"not_found","message":"No API operation matches this path."}' });
+    like($mock->run(split)->{err}, qr/version 0\.7\.0 or later/, 'an older node')
+        for 'queues workers extra', 'queues run-schedule extra sync';
 };
 
 $server->finish;

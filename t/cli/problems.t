@@ -64,6 +64,15 @@ for my $group (qw/queues gates subs/) {
     };
 }
 
+serve({ queues => [map { +{ name => $_, problems => [{ %{ problem('Odd', $_, 1) }, minor => \1 }] } } qw/error warning/] });
+like($mock->ok(qw/queues list/)->{err}, qr/\Aqueuectl: error: .*\n.* 1 queue needs attention/,
+     'a minor error needs attention, and a minor warning does not');
+
+serve({ %{ $resources[0] },
+        problems => [map { problem($_, 'warning', 1) } qw/no_workers retries_failing schedule_blocked results_dropped/] });
+is(join(' ', $mock->ok(qw/queues get a/)->{out} =~ /: queuectl \w+ (\S+)/g),
+   'workers reasons history run-now search list', 'the commands for problems of jobs');
+
 serve({ %{ $resources[0] }, deliveriesChecked => \0 });
 like($mock->ok(qw/queues get a/)->{out}, qr/^Health +Push deliveries not checked$/m, 'a partial verdict');
 

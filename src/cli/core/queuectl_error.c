@@ -241,6 +241,7 @@ queuectl_error_is_usage(queuectl_t *q, queuectl_answer_t *a, const char *text)
         { "deliver-at", "deliverAt" },
         { "group", "groupId" },
         { "id", "transactionId" },
+        { "job-name", "attribute" },
         { "ordering-key", "orderingKey" },
         { "partition", "partition" },
         { "priority", "priority" },

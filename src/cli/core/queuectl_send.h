@@ -22,7 +22,7 @@ typedef struct {
     queuectl_request_t  request;        /* its name is the first argument */
 
     const char         *single;         /* a flag that is not for lines */
-    const char         *jsonl[8];       /* flags that --jsonl has no use for */
+    const char         *jsonl[9];       /* flags that --jsonl has no use for */
 
     const char         *before;         /* the objects of a body */
     size_t              batch;          /* so many at most */

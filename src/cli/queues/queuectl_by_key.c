@@ -8,7 +8,10 @@
 #include <string.h>
 
 
-#define QUEUECTL_BY_KEY_MAX  100
+#define QUEUECTL_BY_KEY_MAX    100
+
+/* of 100 messages in flight; bounds the cost of a key that has no job */
+#define QUEUECTL_BY_KEY_PAGES  10
 
 
 static queuectl_exit_e
@@ -30,6 +33,71 @@ queuectl_by_key_missing(queuectl_t *q, const char *key)
 {
     queuectl_error("queue %s has no unreceived message with the key \"%s\"",
                    q->arguments[0], key);
+}
+
+
+/* Returns 1 if the page has a job of the key. */
+
+static int
+queuectl_by_key_note_page(queuectl_t *q, queuectl_span_t page)
+{
+    queuectl_buf_t   id = { 0 };
+    queuectl_span_t  messages = queuectl_json_get(page, "messages");
+    queuectl_span_t  message = { 0 };
+
+    while (queuectl_json_next(messages, &message)) {
+        if (queuectl_json_member_is(queuectl_json_get(message, "attributes"),
+                                    "ezgh.key", queuectl_text(q, "job-key"))
+            && queuectl_json_member_text(message, "messageId", &id))
+        {
+            queuectl_note(q, "a job with this key is %s; see: queuectl "
+                             "messages get %s %s",
+                          queuectl_message_is_waiting(message) ? "retrying"
+                                                               : "running",
+                          q->arguments[0], id.data);
+            queuectl_buf_free(&id);
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
+/* The API looks up only unreceived jobs by key, so this scans the others. */
+
+static void
+queuectl_by_key_note_received(queuectl_t *q)
+{
+    int                 pages, has_more = !q->quiet;
+    queuectl_buf_t      path = { 0 }, token = { 0 };
+    queuectl_answer_t   a;
+    queuectl_request_t  r = {
+        .method = "GET", .kind = "queues", .name = q->arguments[0],
+        .no_retry = 1
+    };
+
+    for (pages = 0; has_more && pages < QUEUECTL_BY_KEY_PAGES; pages++) {
+        queuectl_buf_text(&path, "/messages?limit=100&state=inFlight");
+        queuectl_path_query(&path, "pageToken", token.data);
+        queuectl_buf_free(&token);
+        r.path = path.data;
+
+        has_more = queuectl_http_send(q, &r, &a) == QUEUECTL_OK
+                   && !queuectl_by_key_note_page(q, a.json)
+                   && queuectl_json_member_text(a.json, "nextPageToken", &token);
+
+        queuectl_http_free(&a);
+        queuectl_buf_free(&path);
+    }
+
+    if (has_more) {
+        queuectl_note(q, "to check all running and retrying jobs: queuectl "
+                         "messages search %s --attribute ezgh.key=KEY",
+                      q->arguments[0]);
+    }
+
+    queuectl_buf_free(&token);
 }
 
 
@@ -56,6 +124,7 @@ queuectl_by_key_get(queuectl_t *q)
         && !queuectl_json_next(queuectl_json_get(a.json, "messages"), &message))
     {
         queuectl_by_key_missing(q, queuectl_text(q, "job-key"));
+        queuectl_by_key_note_received(q);
         rc = QUEUECTL_NOT_FOUND;
     }
 

@@ -34,7 +34,7 @@ static int  queuectl_line_has_unused_key;
 
 static const char *const  queuectl_line_history[] = {
     "messageId", "sentAt", "firstReceivedAt", "receiveCount", "receiptHandle",
-    "seq", "state", "nextAttemptAt", "lastFailure", "progress", NULL
+    "seq", "state", "nextAttemptAt", "lastFailure", "stack", "progress", NULL
 };
 
 
@@ -222,6 +222,7 @@ queuectl_import_line(queuectl_span_t line, queuectl_buf_t *object)
         if (!queuectl_json_is_null(value)
             && strcmp(field.data, "nextAttemptAt") != 0
             && strcmp(field.data, "lastFailure") != 0
+            && strcmp(field.data, "stack") != 0
             && strcmp(field.data, "progress") != 0)
         {
             queuectl_line_add(object, field.data, name, value);

@@ -163,6 +163,10 @@ queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time)
 {
     queuectl_span_t  attributes = queuectl_json_get(message, "attributes");
 
+    if (queuectl_json_member_text(message, "finishedAt", time)) {
+        return 0;
+    }
+
     if (queuectl_json_member_text(attributes, "ezgh.deadLetteredAt", time)) {
         return 1;
     }

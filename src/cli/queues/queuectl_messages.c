@@ -42,7 +42,8 @@ static queuectl_exit_e queuectl_messages_call(queuectl_t *q,
 
 
 static const queuectl_flag_t  queuectl_messages_search_flags[] = {
-    QUEUECTL_MESSAGES_FILTERS(QUEUECTL_MESSAGES_ALL_STATES),
+    QUEUECTL_MESSAGES_FILTERS("visible, delayed, inFlight, running, retrying "
+                              "or finished"),
     { "newest", 0, QUEUECTL_SWITCH, NULL, "List the latest failures first" },
     { "ids", 0, QUEUECTL_SWITCH, NULL, "Print only message ids, one per line" },
     QUEUECTL_FLAG_FULL,
@@ -102,12 +103,15 @@ const queuectl_command_t  queuectl_messages_commands[] = {
       "and JSON or form escapes. It also matches a whole message id or\n"
       "attribute, as NAME=VALUE. Unless a message is a dead letter, its time\n"
       "is when it was sent.\n\n"
+      "Without --state, it covers all but finished jobs. Their time is when\n"
+      "they finished, and they have a body only with --finished-bodies.\n\n"
       "To find webhook failures by status, search for \"http 503\". A bare id\n"
       "or number does not match a webhook's reason, because the whole batch\n"
       "shares that reason. If a message's backlog file is lost, only its id,\n"
       "group, reason and time can match; search for body_lost to list such\n"
       "dead letters.\n\n"
       "  queuectl messages search orders-dead A-1042\n"
+      "  queuectl messages search orders A-1042 --state finished\n"
       "  queuectl messages search orders-dead --attribute customer=42\n"
       "  queuectl messages search orders-dead --since 2h --newest --max 20\n",
       queuectl_messages_search_flags, queuectl_search },
@@ -134,7 +138,10 @@ const queuectl_command_t  queuectl_messages_commands[] = {
     { "messages", "get", "QUEUE [ID]", 1, 2, QUEUECTL_API,
       "Show a message, its state, and its failure or result",
       "A stored request is shown with its header lines. Credentials in them\n"
-      "are hidden, except with --json.\n\n"
+      "are hidden, except with --json. A failed job has its stack, if the\n"
+      "worker sent one.\n\n"
+      "If --job-key finds no unreceived message, the exit code is 3, and\n"
+      "stderr names the key's running or retrying job.\n\n"
       "In a queue with --finished-retention, a finished job has the state\n"
       "acknowledged, deadLettered or deleted. --wait needs such a queue. It\n"
       "exits with 0 for all three states, and with 1 if the time runs out.\n"

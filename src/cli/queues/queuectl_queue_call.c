@@ -17,6 +17,26 @@ queuectl_queues_call(queuectl_t *q, const char *method, const char *name,
 }
 
 
+queuectl_exit_e
+queuectl_queues_call_since(queuectl_t *q, const char *version,
+    queuectl_request_t *r, queuectl_answer_t *a)
+{
+    queuectl_exit_e  rc;
+
+    r->kind = "queues";
+    r->name = q->arguments[0];
+
+    rc = queuectl_http_call(q, r, a);
+
+    if (rc && queuectl_json_member_is(a->json, "error", "not_found")) {
+        queuectl_error("This command needs a server of version %s or later.",
+                       version);
+    }
+
+    return rc;
+}
+
+
 int
 queuectl_queue_try_get(queuectl_t *q, const char *name, queuectl_answer_t *a)
 {

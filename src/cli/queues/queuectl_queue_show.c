@@ -93,6 +93,10 @@ queuectl_show_optional(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
         queuectl_table_seconds(t, kept);
     }
 
+    if (cJSON_IsTrue(cJSON_GetObjectItem(queue, "finishedBodies"))) {
+        queuectl_table_row(t, "Finished bodies", "on");
+    }
+
     if (cJSON_IsTrue(cJSON_GetObjectItem(queue, "priorities"))) {
         queuectl_table_row(t, "Priorities", "on");
     }

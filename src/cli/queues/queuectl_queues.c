@@ -119,12 +119,29 @@ const queuectl_command_t  queuectl_queues_commands[] = {
       "  queuectl queues history orders --range 7d\n",
       queuectl_queues_history_flags, queuectl_queues_history },
 
+    { "queues", "workers", "QUEUE", 1, 1, QUEUECTL_API,
+      "List the workers that have checked in",
+      "Workers of the Node.js and Python packages check in every 15 seconds,\n"
+      "and stay listed for a minute. Other clients are not listed. RUNNING\n"
+      "and CONCURRENCY cover all of a worker's queues.\n",
+      NULL, queuectl_queues_workers },
+
+    { "queues", "run-schedule", "QUEUE NAME", 2, 2, QUEUECTL_API,
+      "Send one extra run of a schedule",
+      "The next scheduled run does not change. If the schedule skips\n"
+      "overlapping runs and its previous run has not finished, nothing is\n"
+      "sent. The exit code is then still 0, and --json has \"duplicate\".\n\n"
+      "It needs the permissions queues.messages.send and queues.redrive.\n"
+      "A failed request is not retried, because it may have sent the run.\n\n"
+      "  queuectl queues run-schedule reports nightly\n",
+      NULL, queuectl_schedule_run },
+
     { "queues", "update", "QUEUE", 1, 1, QUEUECTL_API,
       "Change a queue's settings",
       "Unspecified settings keep their current values.\n\n"
       QUEUECTL_RETENTION_HELP
       "An entry of --schedules-file has name, and cron or everySeconds. It\n"
-      "can have timeZone, body, attributes, groupId, overlap and\n"
+      "can have timeZone, body, attributes, groupId, priority, overlap and\n"
       "catchUpSeconds. [] removes all schedules but those in nginx.conf.\n\n"
       "  queuectl queues update reports --schedules-file schedules.json\n"
       "  queuectl queues update orders --retention 7d --receive-wait 20s\n",

@@ -41,6 +41,9 @@
     row("finishedRetentionSeconds", NULL,                                     \
         "finished-retention", 0, QUEUECTL_SECONDS, "TIME",                    \
         "Standard only: keep finished jobs, 0-30d (default: 0)")              \
+    row("finishedBodies", NULL,                                               \
+        "finished-bodies", 0, QUEUECTL_TEXT, "on|off",                        \
+        "Also keep acknowledged jobs' bodies (default: off)")                 \
     row("contentBasedDeduplication", NULL,                                    \
         "content-based-deduplication", 0, QUEUECTL_TEXT, "on|off",            \
         "Drop identical bodies; needs FIFO or a window")                      \
@@ -55,6 +58,8 @@
         "Standard only: allow send --priority (default: off)")
 
 
+#define QUEUECTL_JOB_NAME  "job.name"
+
 #define QUEUECTL_FLAG_FULL                                                    \
     { "full", 0, QUEUECTL_SWITCH, NULL,                                       \
       "Show the headers and bodies of stored requests" }
@@ -65,6 +70,11 @@
 queuectl_exit_e queuectl_queues_call(queuectl_t *q, const char *method,
     const char *name, const char *rest, queuectl_buf_t *body,
     queuectl_answer_t *a);
+
+/* the same for the first argument's queue, and a route that this version added */
+
+queuectl_exit_e queuectl_queues_call_since(queuectl_t *q, const char *version,
+    queuectl_request_t *r, queuectl_answer_t *a);
 
 /* for optional details: returns 0 after a failure, without a retry or error */
 
@@ -86,6 +96,8 @@ queuectl_exit_e queuectl_queue_save(queuectl_t *q, const char *name,
 
 queuectl_exit_e queuectl_queues_list(queuectl_t *q);
 queuectl_exit_e queuectl_queues_history(queuectl_t *q);
+queuectl_exit_e queuectl_queues_workers(queuectl_t *q);
+queuectl_exit_e queuectl_schedule_run(queuectl_t *q);
 queuectl_exit_e queuectl_redrive(queuectl_t *q);
 queuectl_exit_e queuectl_peek(queuectl_t *q);
 queuectl_exit_e queuectl_search(queuectl_t *q);

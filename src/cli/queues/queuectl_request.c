@@ -174,8 +174,16 @@ queuectl_message_row(queuectl_t *q, queuectl_span_t message, int is_first)
     queuectl_buf_t   verified = { 0 }, result = { 0 };
     queuectl_span_t  attributes = queuectl_json_get(message, "attributes");
 
+    if (queuectl_json_member_text(attributes, QUEUECTL_JOB_NAME, &content)
+        || queuectl_json_member_text(attributes, "ezgh.schedule", &content))
+    {
+        queuectl_buf_text(&content, ": ");
+    }
+
     if (is_first) {
-        queuectl_row_print("MESSAGE", "SENT", is_request ? "REQUEST" : "BODY",
+        queuectl_row_print("MESSAGE", "SENT",
+                           is_request ? "REQUEST"
+                           : content.len ? "NAME AND BODY" : "BODY",
                            is_request ? "VERIFIED" : NULL, "LAST RESULT",
                            q->colour);
     }

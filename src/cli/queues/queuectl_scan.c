@@ -19,6 +19,7 @@ typedef struct {
     long long             scanned;
     long long             matched;
     long long             unsearched;   /* no match, but the body is lost */
+    long long             without_body; /* finished jobs that did not match */
     int                   bulk;
     int                   is_filtered;  /* by the server, with state=running */
     queuectl_buf_t        listed;       /* the ids that it has returned */
@@ -44,11 +45,25 @@ static queuectl_exit_e queuectl_scan_print_id(queuectl_t *q,
     queuectl_span_t message);
 
 
-/* only for peek: a record has no body to search, export or move */
+/* only for peek and search: a record cannot be exported or moved */
 
 static const queuectl_scan_state_t  queuectl_scan_finished = {
     "finished", "finished", QUEUECTL_SCAN_ANY
 };
+
+
+static const queuectl_scan_state_t *
+queuectl_scan_named_state(queuectl_t *q, const char *name)
+{
+    if (strcmp(name, "finished") == 0
+        && (strcmp(q->command->name, "peek") == 0
+            || strcmp(q->command->name, "search") == 0))
+    {
+        return &queuectl_scan_finished;
+    }
+
+    return queuectl_scan_find_state(name);
+}
 
 
 queuectl_exit_e
@@ -59,9 +74,7 @@ queuectl_peek(queuectl_t *q)
     queuectl_scan_t               scan = { .print = queuectl_message_list };
     const queuectl_scan_state_t  *state;
 
-    state = name && strcmp(name, "finished") == 0
-            ? &queuectl_scan_finished
-            : queuectl_scan_find_state(name ? name : "visible");
+    state = queuectl_scan_named_state(q, name ? name : "visible");
 
     if (state == NULL) {
         return QUEUECTL_USAGE;
@@ -158,6 +171,27 @@ queuectl_scan_newest(queuectl_t *q, queuectl_scan_t *scan)
 }
 
 
+/* An empty result must not suggest that the job was never sent. */
+
+static void
+queuectl_scan_note_finished(queuectl_t *q, queuectl_scan_t *scan)
+{
+    if (scan->without_body && scan->filter.text) {
+        queuectl_note(q, "the job may still have run: %lld finished %s no body "
+                         "to search. Acknowledged jobs keep up to 16 KiB only "
+                         "with finishedBodies (--finished-bodies on).",
+                      scan->without_body,
+                      scan->without_body == 1 ? "job has" : "jobs have");
+
+    } else if (strcmp(q->command->name, "search") == 0 && !q->quiet
+               && !queuectl_given(q, "state")
+               && queuectl_queue_number(q, 0, "finishedRetentionSeconds"))
+    {
+        queuectl_note(q, "to search the finished jobs, add --state finished");
+    }
+}
+
+
 static queuectl_exit_e
 queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
 {
@@ -170,7 +204,7 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
         name = scan->matches->state;
     }
 
-    states = name ? queuectl_scan_find_state(name) : queuectl_scan_states;
+    states = name ? queuectl_scan_named_state(q, name) : queuectl_scan_states;
     n = name ? 1 : QUEUECTL_SCAN_STATES;
 
     if (states == NULL) {
@@ -222,6 +256,7 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
                           q->arguments[0]);
         }
 
+        queuectl_scan_note_finished(q, scan);
         queuectl_dead_letters_note(q, q->arguments[0]);
     }
 
@@ -333,6 +368,8 @@ queuectl_scan_page(queuectl_t *q, queuectl_scan_t *scan,
         }
 
         if (!queuectl_message_matches(message, &scan->filter)) {
+            scan->without_body += state == &queuectl_scan_finished
+                                  && !queuectl_json_get(message, "body").len;
             scan->unsearched += queuectl_message_may_match(message,
                                                            &scan->filter);
             continue;

@@ -1,5 +1,5 @@
 
-/* Reads and prints a queue's schedules. */
+/* Reads, prints and runs a queue's schedules. */
 
 #include "../core/queuectl_send.h"
 #include "../text/queuectl_reader.h"
@@ -12,7 +12,8 @@
 /* These are dropped, so that the output of a get can be edited and set. */
 
 static const char *const  queuectl_schedule_status[] = {
-    "declared", "nextRunAt", "lastRunAt", "overdueSince", "overridden", NULL
+    "declared", "nextRunAt", "lastRunAt", "lastMessageId", "overdueSince",
+    "overridden", NULL
 };
 
 
@@ -135,6 +136,16 @@ queuectl_table_schedule(queuectl_table_t *t, const cJSON *schedule)
                        queuectl_shown(schedule, "nextRunAt"),
                        queuectl_shown(schedule, "lastRunAt"));
 
+    if (cJSON_HasObjectItem(schedule, "lastMessageId")) {
+        queuectl_buf_print(&text, ", last job %s",
+                           queuectl_shown(schedule, "lastMessageId"));
+    }
+
+    if (queuectl_shown_number(schedule, "priority") > 0) {
+        queuectl_buf_print(&text, ", priority %lld",
+                           queuectl_shown_number(schedule, "priority"));
+    }
+
     if (cJSON_IsFalse(cJSON_GetObjectItem(schedule, "declared"))) {
         queuectl_buf_text(&text, "; set through the API");
     }
@@ -154,4 +165,61 @@ queuectl_table_schedule(queuectl_table_t *t, const cJSON *schedule)
 
     queuectl_table_row(t, "Schedule", text.data);
     queuectl_buf_free(&text);
+}
+
+
+static void
+queuectl_schedule_print_run(queuectl_t *q, queuectl_span_t message)
+{
+    if (q->json) {
+        queuectl_out_json(message);
+
+    } else if (queuectl_json_member_true(message, "duplicate")) {
+        queuectl_out_string("skipped: the previous run, ",
+                            queuectl_json_get(message, "messageId"), "-",
+                            ", has not finished\n");
+
+    } else {
+        queuectl_out_string("sent ", queuectl_json_get(message, "messageId"),
+                            "-", "\n");
+    }
+}
+
+
+queuectl_exit_e
+queuectl_schedule_run(queuectl_t *q)
+{
+    queuectl_buf_t     path = { 0 };
+    queuectl_exit_e    rc;
+    queuectl_span_t    messages = { 0 }, message = { 0 };
+    queuectl_answer_t  a;
+
+    /* the request is not idempotent, and a 503 can follow a stored run */
+
+    queuectl_request_t  r = { .method = "POST", .no_retry = 1 };
+
+    if (q->arguments[1][0] == '\0' || strchr(q->arguments[1], '/')) {
+        return queuectl_usage(q, "NAME must not be empty or contain \"/\"");
+    }
+
+    queuectl_buf_text(&path, "/schedules/");
+    queuectl_buf_url(&path, q->arguments[1]);
+    queuectl_buf_text(&path, "/run-now");
+    r.path = path.data;
+
+    rc = queuectl_queues_call_since(q, "0.7.0", &r, &a);
+
+    if (rc == QUEUECTL_OK && !queuectl_required(a.json, "messages", &messages)) {
+        rc = QUEUECTL_FAILED;
+    }
+
+    if (rc == QUEUECTL_OK && queuectl_json_next(messages, &message)) {
+        queuectl_schedule_print_run(q, message);
+        queuectl_stopped_note(q, 0);
+    }
+
+    queuectl_http_free(&a);
+    queuectl_buf_free(&path);
+
+    return rc;
 }

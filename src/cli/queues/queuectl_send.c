@@ -42,6 +42,8 @@ static const queuectl_flag_t  queuectl_send_flags[] = {
       "Message group; needs FIFO or fair groups" },
     { "deduplication-id", 0, QUEUECTL_TEXT, "ID",
       "Drop repeats of this id; needs FIFO or a window" },
+    { "job-name", 0, QUEUECTL_TEXT, "NAME",
+      "Job name, which selects a Node.js or Python worker's handler" },
     { "job-key", 0, QUEUECTL_TEXT, "KEY",
       "Allow only one unreceived message with this key" },
     { "if-exists", 0, QUEUECTL_TEXT, "ACTION",
@@ -78,6 +80,7 @@ const queuectl_command_t  queuectl_send_commands[] = {
       "With replace and keep, a receive frees the job key. With\n"
       "keepUnfinished, it is taken until the job has left the queue.\n\n"
       "  queuectl send orders '{\"orderId\": 1}' --attribute source=shop\n"
+      "  queuectl send emails '{\"userId\": 7}' --job-name welcome\n"
       "  queuectl send orders --file order.json\n"
       "  queuectl send orders --file orders.txt --lines\n"
       "  queuectl send reminders 'renew 7' --delay 30d --job-key renewal-7\n"
@@ -136,7 +139,7 @@ queuectl_send(queuectl_t *q)
         .request = { .method = "POST", .kind = "queues", .path = "/messages" },
         .single = "deduplication-id",
         .jsonl = { "attribute", "delay", "deliver-at", "group", "lines",
-                   "deduplication-id", "priority" },
+                   "deduplication-id", "priority", "job-name" },
         .before = "{\"messages\":[",
         .bare = 1,
         .batch = 10,
@@ -191,6 +194,49 @@ queuectl_import_object(queuectl_t *q, queuectl_span_t text, long long line,
 
 
 static queuectl_exit_e
+queuectl_send_attributes(queuectl_t *q, queuectl_buf_t *object)
+{
+    size_t            i;
+    const char       *name = queuectl_text(q, "job-name");
+    queuectl_exit_e   rc;
+
+    static const char  pair[] = QUEUECTL_JOB_NAME "=";
+
+    rc = queuectl_fields_pairs(q, "attribute", "attributes", object);
+
+    if (rc != QUEUECTL_OK || name == NULL) {
+        return rc;
+    }
+
+    for (i = 0; i < q->ngiven; i++) {
+        if (strcmp(q->given[i].flag->name, "attribute") == 0
+            && strncmp(q->given[i].text, pair, sizeof(pair) - 1) == 0)
+        {
+            return queuectl_usage(q, "--job-name and --attribute %s cannot be "
+                                     "combined", QUEUECTL_JOB_NAME);
+        }
+    }
+
+    if (queuectl_given(q, "attribute")) {
+        object->len--;                  /* reopens "attributes" */
+
+    } else {
+        queuectl_buf_member_json(object, "attributes", "{");
+    }
+
+    if (*name == '\0'
+        || queuectl_buf_member_text(object, QUEUECTL_JOB_NAME, name) == -1)
+    {
+        return queuectl_usage(q, "--job-name must be UTF-8, and not empty");
+    }
+
+    queuectl_buf_text(object, "}");
+
+    return QUEUECTL_OK;
+}
+
+
+static queuectl_exit_e
 queuectl_send_object(queuectl_t *q, queuectl_span_t body, long long line,
     queuectl_buf_t *object)
 {
@@ -226,7 +272,7 @@ queuectl_send_object(queuectl_t *q, queuectl_span_t body, long long line,
     }
 
     rc = queuectl_fields(q, options, NULL, NULL, object, NULL);
-    rc = rc ? rc : queuectl_fields_pairs(q, "attribute", "attributes", object);
+    rc = rc ? rc : queuectl_send_attributes(q, object);
     queuectl_buf_text(object, "}");
 
     return rc;

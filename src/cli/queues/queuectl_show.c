@@ -30,8 +30,9 @@ queuectl_receive_form(queuectl_t *q)
     if (queuectl_given(q, "raw") && queuectl_given(q, "state")
         && strcmp(queuectl_text(q, "state"), "finished") == 0)
     {
-        return queuectl_usage(q, "finished jobs have no body for --raw; for a "
-                                 "reply, use queuectl messages get");
+        return queuectl_usage(q, "--raw does not list finished jobs; for their "
+                                 "bodies, use --json, and for a reply, use "
+                                 "queuectl messages get");
     }
 
     if (queuectl_number(q, "max", 1) == 0) {
@@ -68,10 +69,23 @@ queuectl_message_in_state(queuectl_span_t message, const char *state,
 }
 
 
+static void
+queuectl_message_text(queuectl_t *q, queuectl_span_t message,
+    const char *member, const char *label)
+{
+    queuectl_buf_t  text = { 0 };
+
+    if (queuectl_json_member_text(message, member, &text)) {
+        queuectl_message_lines(q, label, queuectl_buf_span(&text));
+    }
+
+    queuectl_buf_free(&text);
+}
+
+
 queuectl_exit_e
 queuectl_message_print(queuectl_t *q, queuectl_span_t message)
 {
-    queuectl_buf_t   text = { 0 };
     queuectl_span_t  body = queuectl_json_get(message, "body");
 
     static const queuectl_message_label_t  labels[] = {
@@ -121,6 +135,7 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
     queuectl_message_fields(q, queuectl_json_get(message, "attributes"),
                             priority);
     queuectl_message_history(q, message);
+    queuectl_message_text(q, message, "stack", "Stack");
     queuectl_message_attributes(q, message, queuectl_has_own_label);
     queuectl_request_print(q, message);
 
@@ -131,13 +146,9 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
                                queuectl_span("the stored body and attributes "
                                              "are missing or damaged"));
 
-    } else if (queuectl_message_is_finished(message)) {
-        queuectl_reply_print(q, message);
-
     } else {
-        queuectl_json_text(body, &text);
-        queuectl_message_lines(q, "Body", queuectl_buf_span(&text));
-        queuectl_buf_free(&text);
+        queuectl_message_text(q, message, "body", "Body");
+        queuectl_reply_print(q, message);
     }
 
     putchar('\n');
@@ -246,7 +257,7 @@ queuectl_message_warn_lost(queuectl_t *q, queuectl_span_t message)
 static void
 queuectl_message_state(queuectl_t *q, queuectl_span_t message)
 {
-    long long       progress;
+    long long       progress, run_ms;
     queuectl_buf_t  state = { 0 };
 
     static const queuectl_message_label_t  id[] = {
@@ -270,6 +281,12 @@ queuectl_message_state(queuectl_t *q, queuectl_span_t message)
         queuectl_buf_clear(&state);
         queuectl_buf_print(&state, "%lld%%", progress);
         queuectl_message_field(q, "Progress", queuectl_buf_span(&state));
+    }
+
+    if (queuectl_json_member_number(message, "runMilliseconds", &run_ms)) {
+        queuectl_buf_clear(&state);
+        queuectl_buf_print(&state, "%.3fs", (double) run_ms / 1000);
+        queuectl_message_field(q, "Duration", queuectl_buf_span(&state));
     }
 
     queuectl_buf_free(&state);

@@ -34,7 +34,8 @@ queuectl_scan_find_state(const char *name)
     }
 
     queuectl_error("--state %s: expected visible, delayed, inFlight, running "
-                   "or retrying; peek also takes finished", name);
+                   "or retrying; peek and messages search also take finished",
+                   name);
 
     return NULL;
 }

@@ -96,7 +96,7 @@ int queuectl_message_is_lost(queuectl_span_t message);
 /* the JSON string by which a message is grouped; empty if it has none */
 queuectl_span_t queuectl_message_reason(queuectl_span_t message);
 
-/* when it was dead-lettered (returns 1), or else when it was sent */
+/* when it finished, or else was dead-lettered (returns 1), or else was sent */
 int queuectl_message_time(queuectl_span_t message, queuectl_buf_t *time);
 
 
@@ -194,7 +194,7 @@ queuectl_exit_e queuectl_by_key_delete(queuectl_t *q);
 queuectl_exit_e queuectl_message_show(queuectl_t *q, queuectl_span_t message);
 
 
-/* queuectl_finished.c: a finished job's record has no body */
+/* queuectl_finished.c */
 
 int queuectl_message_is_finished(queuectl_span_t message);
 

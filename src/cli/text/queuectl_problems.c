@@ -174,6 +174,18 @@ queuectl_problem_note(queuectl_t *q, const cJSON *resource,
 }
 
 
+/* A minor error counts as a warning, and a minor warning as information. */
+
+static int
+queuectl_needs_attention(const cJSON *problem)
+{
+    const char  *severity = queuectl_shown(problem, "severity");
+
+    return cJSON_IsTrue(cJSON_GetObjectItem(problem, "minor"))
+           ? strcmp(severity, "error") == 0 : strcmp(severity, "info") != 0;
+}
+
+
 void
 queuectl_problems_note(queuectl_t *q, const cJSON *resources, const char *noun)
 {
@@ -184,7 +196,7 @@ queuectl_problems_note(queuectl_t *q, const cJSON *resources, const char *noun)
         before = found;
 
         cJSON_ArrayForEach(problem, queuectl_problems_of(resource)) {
-            if (strcmp(queuectl_shown(problem, "severity"), "info") != 0
+            if (queuectl_needs_attention(problem)
                 && found++ < QUEUECTL_NOTED_PROBLEMS)
             {
                 queuectl_problem_note(q, resource, problem);
