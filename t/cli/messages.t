@@ -182,7 +182,7 @@ my $stale = NgxQueues::Queue->new($server, name => 'stale');
 
 $stale->redis->call('XADD', ($stale->key =~ s/:h:/:m:/r) . ':1',
                     (time - 7200) . '000-0', b => 'old');
-like(output(qw/queues list/), qr/^stale +standard +Old backlog  /m,
+like(output(qw/queues list/), qr/^stale +standard +No workers, Old backlog  /m,
      'an old backlog');
 $cli->ok(qw/queues delete --yes stale/);
 

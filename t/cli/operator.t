@@ -224,6 +224,7 @@ subtest 'trends' => sub {
     my ($jobs, $slow, $steady) = map { new_queue($_) } qw/jobs slow steady/;
 
     $_->send(('job') x 20) for $jobs, $slow, $steady;
+    $_->receive(maxMessages => 1, visibilityTimeoutSeconds => 3600) for $slow, $steady;     # they have workers
     $jobs->ack($jobs->receive(maxMessages => 10));
     next_minute($server, $jobs) for 1 .. 2;
 
@@ -249,7 +250,7 @@ subtest 'trends' => sub {
 
     $server->redis->advance(1000);
     is(listed('archive'), 'Archive', 'an archive has no old backlog');
-    like(listed('signed'), qr/^Old backlog/, 'unlike another queue');
+    like(listed('signed'), qr/^No workers, Old backlog/, 'unlike another queue');
 };
 
 subtest 'a replay' => sub {
