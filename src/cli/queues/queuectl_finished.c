@@ -1,8 +1,10 @@
 
-/* Waits for a job to finish, and prints its reply. */
+/* Finished jobs: waiting for one, its reply, and what a search misses. */
 
 #include "../text/queuectl_bytes.h"
 #include "queuectl_triage.h"
+
+#include <string.h>
 
 
 /* the server's limit for one request */
@@ -136,4 +138,25 @@ queuectl_reply_print(queuectl_t *q, queuectl_span_t record)
     }
 
     queuectl_buf_free(&text);
+}
+
+
+/* An empty result must not suggest that the job was never sent. */
+
+void
+queuectl_finished_note(queuectl_t *q, long long without_body)
+{
+    if (without_body) {
+        queuectl_note(q, "the job may still have run: %lld finished %s no body "
+                         "to search. Acknowledged jobs keep up to 16 KiB only "
+                         "with finishedBodies (--finished-bodies on).",
+                      without_body,
+                      without_body == 1 ? "job has" : "jobs have");
+
+    } else if (strcmp(q->command->name, "search") == 0 && !q->quiet
+               && !queuectl_given(q, "state")
+               && queuectl_queue_number(q, 0, "finishedRetentionSeconds"))
+    {
+        queuectl_note(q, "to search the finished jobs, add --state finished");
+    }
 }

@@ -171,27 +171,6 @@ queuectl_scan_newest(queuectl_t *q, queuectl_scan_t *scan)
 }
 
 
-/* An empty result must not suggest that the job was never sent. */
-
-static void
-queuectl_scan_note_finished(queuectl_t *q, queuectl_scan_t *scan)
-{
-    if (scan->without_body && scan->filter.text) {
-        queuectl_note(q, "the job may still have run: %lld finished %s no body "
-                         "to search. Acknowledged jobs keep up to 16 KiB only "
-                         "with finishedBodies (--finished-bodies on).",
-                      scan->without_body,
-                      scan->without_body == 1 ? "job has" : "jobs have");
-
-    } else if (strcmp(q->command->name, "search") == 0 && !q->quiet
-               && !queuectl_given(q, "state")
-               && queuectl_queue_number(q, 0, "finishedRetentionSeconds"))
-    {
-        queuectl_note(q, "to search the finished jobs, add --state finished");
-    }
-}
-
-
 static queuectl_exit_e
 queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
 {
@@ -256,7 +235,7 @@ queuectl_scan_queue(queuectl_t *q, queuectl_scan_t *scan)
                           q->arguments[0]);
         }
 
-        queuectl_scan_note_finished(q, scan);
+        queuectl_finished_note(q, scan->filter.text ? scan->without_body : 0);
         queuectl_dead_letters_note(q, q->arguments[0]);
     }
 

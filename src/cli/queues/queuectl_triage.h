@@ -202,6 +202,9 @@ int queuectl_message_is_finished(queuectl_span_t message);
 queuectl_exit_e queuectl_message_await(queuectl_t *q, const char *id,
     queuectl_answer_t *a);
 
+/* after a scan that found nothing */
+void queuectl_finished_note(queuectl_t *q, long long without_body);
+
 void queuectl_reply_print(queuectl_t *q, queuectl_span_t record);
 queuectl_exit_e queuectl_reply_print_raw(queuectl_span_t record);
 
