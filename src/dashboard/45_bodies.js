@@ -56,17 +56,17 @@ function pretty(text) {
   return out.join("")
 }
 
-function copyBody(text) {
-  if (whole(text)) copy(text, "Body")
+function copyBody(text, label) {
+  if (whole(text)) copy(text, label)
   else copy(JSON.stringify(text), "The body is not valid Unicode, so its JSON string was")
 }
 
 // the body of a message, and what one can do with it
 
-function body(text) {
+function body(text, label = "Body") {
   const nice = text.length <= 262144 ? pretty(text) : null
   const size = new TextEncoder().encode(text).length
-  const shown = h("pre", { class: "text", tabindex: "0", role: "group", "aria-label": "Body" })
+  const shown = h("pre", { class: "text", tabindex: "0", role: "group", "aria-label": label })
   let all = text.length <= PREVIEW
   let indent = false
 
@@ -91,7 +91,7 @@ function body(text) {
   }
   show()
 
-  return [shown, h("div", { class: "row" }, button("Copy body", () => copyBody(text), "plain"),
+  return [shown, h("div", { class: "row" }, button(`Copy ${label.toLowerCase()}`, () => copyBody(text, label), "plain"),
     nice !== null && turn, more, h("span", { class: "muted small number" }, bytes(size)))]
 }
 

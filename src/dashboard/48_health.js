@@ -6,7 +6,7 @@
  * @typedef {{ health: string, lastError: PushError | null, lastSuccessAt: string | null, nextAttemptAt?: string }} PushStatus
  * @typedef {{ visible: number, inFlight: number, delayed?: number, retrying?: number, oldestMessageAgeSeconds: number, deadLetterSource?: number }} Counts
  * @typedef {{ subscription?: string, state: string, status: PushStatus, warning?: string, target?: { name?: string, url?: string } }} SubscriptionSummary
- * @typedef {{ code: string, title: string, severity: string, rank: number, message: string, advice: string }} Problem the lowest rank is the worst
+ * @typedef {{ code: string, title: string, severity: string, minor?: boolean, rank: number, message: string, advice: string }} Problem the lowest rank is the worst
  * @typedef {Partial<Problem> & { title: string, facts?: unknown[], actions?: (HTMLElement | false)[] }} Diagnosis a row of a HealthPanel
  * @typedef {object} Monitored
  * @property {Problem[]} [problems] the worst first; absent on 0.5.0, and without the permission to read them
@@ -23,6 +23,12 @@
 
 /** @type {Record<string, string>} by severity; any other is neutral */
 const TONES = { error: "bad", warning: "warn", none: "ok" }
+
+/**
+ * The server marks a problem as minor instead of lowering its severity, on which users' alerts depend.
+ * @param {Partial<Problem>} problem
+ */
+const shownSeverity = ({ severity = "", minor }) => (!minor ? severity : severity === "error" ? "warning" : "info")
 
 const NOT_CHECKED = { title: "Not checked", message: "The responding node is older than 0.6.0, and cannot check for problems." }
 
@@ -64,7 +70,10 @@ const oldestExpiry = ({ retentionSeconds = 0, counts }) =>
 const isArchive = ({ archive, subscription, totals }) => Boolean(archive && !subscription && !totals?.acknowledged)
 
 /** @param {Problem} problem */
-const needsAttention = ({ severity }) => severity !== "info"
+const needsAttention = (problem) => shownSeverity(problem) !== "info"
+
+/** @param {Problem} problem */
+const isJobFailure = ({ code }) => code === "jobs_failing" || code === "retries_failing"
 
 /** @param {{ problems?: Problem[] }} resource */
 const worstRank = ({ problems }) => problems?.[0]?.rank ?? Number.MAX_VALUE
@@ -73,13 +82,13 @@ const worstRank = ({ problems }) => problems?.[0]?.rank ?? Number.MAX_VALUE
 const worstFirst = (a, b) => worstRank(a) - worstRank(b) || (a.name < b.name ? -1 : 1)
 
 /** @param {Problem[]} [problems] */
-const problemBadges = (problems) => problems?.map(({ title, severity }) => badge(title, TONES[severity] ?? "")) ?? [badge(NOT_CHECKED.title, "")]
+const problemBadges = (problems) => problems?.map((problem) => badge(problem.title, TONES[shownSeverity(problem)] ?? "")) ?? [badge(NOT_CHECKED.title, "")]
 
 /**
  * A table's row has space for the worst problem and any other errors.
  * @param {Problem[]} [problems]
  */
-const problemMessages = (problems = []) => problems.filter(({ severity }, i) => i === 0 || severity === "error")
+const problemMessages = (problems = []) => problems.filter((problem, i) => i === 0 || shownSeverity(problem) === "error")
   .map(({ message }) => h("span", { class: "clamped cause" }, errorText(message)))
 
 /** @param {Monitored} resource */
@@ -106,15 +115,17 @@ class HealthPanel {
   /** @param {Diagnosis[]} diagnoses */
   show(diagnoses) {
     const unused = new Set(this.rows)
-    this.rows = diagnoses.map(({ title, severity = "", message, facts = [], advice, actions = [] }) => {
+    const placed = new Set()       // a button that several problems share stays with the worst
+    this.rows = diagnoses.map(({ title, severity, minor, message, facts = [], advice, actions = [] }) => {
       const row = [...unused].find((old) => old.title === title) ?? { title, node: h("div", {}), text: h("div", {}), actions: h("div", { class: "row" }) }
       const text = h("div", {}, h("div", { class: "verdict" }, h("h2", {}, title), message && h("p", { class: "clamped" }, errorText(message))),
         facts.some(Boolean) && h("p", { class: "facts" }, facts.filter(Boolean).map((fact) => h("span", {}, fact))),
         advice && h("p", { class: "advice" }, visibleText(advice)))
       unused.delete(row)
       if (!text.isEqualNode(row.text)) row.text = text
-      row.node.className = `diagnosis ${TONES[severity] ?? ""}`
-      keepChildren(row.actions, actions.filter((action) => action !== false))
+      row.node.className = `diagnosis ${TONES[shownSeverity({ severity, minor })] ?? ""}`
+      keepChildren(row.actions, actions.filter((action) => action !== false).filter((action) => !placed.has(action)))
+      for (const action of actions) placed.add(action)
       keepChildren(row.node, [row.text, row.actions])
       return row
     })

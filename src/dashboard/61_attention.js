@@ -55,7 +55,7 @@ function findingsTable() {
       const [text, reasons, deadLetters] = /** @type {HTMLElement[]} */ ([...details.children])
       text.replaceChildren(...problemMessages(problems))
       reasons.hidden = !queue || !counts?.retrying
-      deadLetters.hidden = !problems.some(({ code }) => code === "deliveries_failing" || code === "jobs_failing") || !redrivePolicy || hasNoDeadLetters
+      deadLetters.hidden = !problems.some((problem) => problem.code === "deliveries_failing" || isJobFailure(problem)) || !redrivePolicy || hasNoDeadLetters
       if (redrivePolicy) deadLetters.setAttribute("href", messagesHref(redrivePolicy.deadLetterQueueId, {}))
     },
   })

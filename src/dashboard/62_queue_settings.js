@@ -12,14 +12,15 @@ const SETTINGS = [
   ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000."],
   ["deduplicationWindowSeconds", "Deduplication window", "seconds", "0", "How long a repeated deduplication ID is dropped; 0 turns it off: 0 to 86,400."],
   ["finishedRetentionSeconds", "Keep finished jobs", "seconds", "0", "How long a finished job's state and result are kept; 0 deletes them and keeps none: 0 to 2,592,000."],
+  ["finishedBodies", "Keep bodies of finished jobs", "switch", false, "An acknowledged job keeps a body of up to 16 KiB, including any personal data, so that a search can find it."],
   ["contentBasedDeduplication", "Content-based deduplication", "switch", false, "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes)."],
   ["fairGroups", "Fair groups", "switch", false, "Message groups take turns, so one group's backlog does not delay the others."],
   ["maxInFlightPerGroup", "Max in flight per group", "messages", "0", "Waiting retries do not count; 0 means no limit: 0 to 10,000.", { wide: true }],
   ["priorities", "Priorities", "switch", false, "A message can have a priority from 0 to 9. The highest is received first."],
 ]
 
-// Only standard queues have these, and 0.5.0 rejects them even with their defaults.
-const JOB_SETTINGS = ["finishedRetentionSeconds", "priorities"]
+// Only standard queues have these, and older nodes reject them even with their defaults.
+const JOB_SETTINGS = ["finishedRetentionSeconds", "finishedBodies", "priorities"]
 
 const IGNORED_DELAYS = "Push deliveries ignore the queue's retry delays. To change theirs, edit the subscription."
 const IGNORED_RATE = "Push deliveries ignore the queue's rate limit. To limit them, edit the subscription."
@@ -67,11 +68,13 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
     dedup.node.hidden = !deduplicates()
     fair.node.hidden = fifo()
     for (const id of JOB_SETTINGS) settings[id].node.hidden = fifo()
+    settings.finishedBodies.node.hidden ||= !parseAmount(settings.finishedRetentionSeconds.text, "seconds")
     groupLimit.node.hidden = fifo() || !fair.input.checked
   }
   fair.input.addEventListener("change", turn)
   if (kind) kind.input.addEventListener("change", turn)
   windowField.input.addEventListener("input", turn)
+  settings.finishedRetentionSeconds.input.addEventListener("input", turn)
   turn()
 
   return {
@@ -84,6 +87,7 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
         const setting = settings[id]
         if (!setting.node.hidden) values[id] = unit === "switch" ? setting.input.checked : setting.number
       }
+      values.finishedBodies ??= false
       for (const id of JOB_SETTINGS) if (!values[id] && !queue?.[id]) delete values[id]
       if (!deduplicates()) values.contentBasedDeduplication = false
       if (!fifo() && !fair.input.checked) values.maxInFlightPerGroup = 0

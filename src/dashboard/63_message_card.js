@@ -24,6 +24,7 @@ class MessagesCard {
     this.scan = new MessageScan(page.queue.queue, filter)
     this.form = new FilterForm(filter, (change) => this.apply(change))
     this.reasons = new ReasonTable(this)
+    this.names = new NameTable(this)
     this.list = new MessageList(page, (ids) => this.removed(ids))
     this.limit = h("select", { "aria-label": "Number of messages", onchange: () => this.apply({}) },
       [10, 25, 100].map((size) => h("option", { value: size }, `${size} per page`)))
@@ -142,8 +143,8 @@ class MessagesCard {
 
     this.draw()
     try {
-      while (!scan.done && (missing() > 0 || (this.needsAll && affordable()))) {
-        await scan.readPage(this.needsAll ? SEARCH_PAGE : Math.min(missing(), SEARCH_PAGE), cancelled)
+      while (!scan.done && (missing() > 0 || scan.needsRuns || (this.needsAll && affordable()))) {
+        await scan.readPage(this.needsAll || scan.needsRuns ? SEARCH_PAGE : Math.min(missing(), SEARCH_PAGE), cancelled)
         if (cancelled()) return
         const start = performance.now()
         if (this.needsAll && start < nextDraw) continue
@@ -169,6 +170,7 @@ class MessagesCard {
     const shown = filter.order && this.reading && !done ? [] : matches.slice(this.offset, end)
 
     this.reasons.show(inTime)
+    this.names.show(this.scan.runs)
     this.list.node.classList.toggle("mixed", state === "all")
     this.list.node.classList.toggle("finished", state === "finished")
     this.list.show(shown, done && matches.length === 1)
@@ -217,7 +219,7 @@ class MessagesCard {
   }
 
   emptyState() {
-    const { filter: { search, message }, scan: { state }, page: { queue } } = this
+    const { filter: { search, message }, scan: { state, withoutBody }, page: { queue } } = this
     const deadLetterQueue = queue.redrivePolicy?.deadLetterQueueId
     /** @type {Record<string, number>} */
     const counts = withRunning(queue.counts)
@@ -232,6 +234,9 @@ class MessagesCard {
     return [
       h("p", {}, message ? `Message ${message} is not in this queue. It may have been acknowledged, moved or deleted, or it has expired.`
         : `No message in this ${state === "all" ? "queue" : "state"} matches the filter.`),
+      search && withoutBody > 0 && h("p", {}, `The job may still have run: ${plural(withoutBody, "finished job has", "finished jobs have")} no body to search. `,
+        queue.finishedBodies ? "finishedBodies keeps only bodies of up to 16 KiB, of jobs that were acknowledged while it was on."
+          : "To keep bodies from now on, turn on “Keep bodies of finished jobs” (finishedBodies)."),
       links,
       state === "all" && Boolean(queue.finishedRetentionSeconds)
         && h("p", {}, h("a", { href: messagesHref(queue.queue, { search, state: "finished" }) }, "Look for it in the finished jobs")),

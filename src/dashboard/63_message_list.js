@@ -3,7 +3,7 @@
 
 /**
  * @typedef {Monitored & { queue: string, name: string, kind: string, retentionSeconds: number, counts: Record<string, number>,
- *   finishedRetentionSeconds?: number, schedules?: Schedule[] }} Queue
+ *   finishedRetentionSeconds?: number, finishedBodies?: boolean, schedules?: Schedule[] }} Queue
  * @typedef {{ queue: Queue, subscription?: SubscriptionSummary | null, refreshCounts: () => void, again: () => void }} QueuePage
  *   subscription is undefined while it is unknown
  */
@@ -129,6 +129,6 @@ class MessageList {
 
     const request = requestOf(message)
     return [messageFacts(message, match.state), source && failureNote(message.attributes ?? {}, this.sourceLink(source), queue), retryNote(message),
-      request && requestHead(request), otherAttributes(message), text, tools]
+      stackTrace(queue.queue, message), request && requestHead(request), otherAttributes(message), text, tools]
   }
 }

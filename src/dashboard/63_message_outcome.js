@@ -7,12 +7,6 @@ const OUTCOMES = { acknowledged: ["Acknowledged", "ok"], deadLettered: ["Dead-le
 /** @param {Message} record */
 const outcomeBadge = ({ state = "" }) => badge(...OUTCOMES[state] ?? [state, ""])
 
-/**
- * A record has no body to identify it.
- * @param {Message} record
- */
-const jobTitle = ({ attributes = {}, messageId }) => [attributes["job.name"], attributes[KEY_ATTRIBUTE] ?? messageId].filter(Boolean).join(" · ")
-
 /** @param {Message} message */
 const progressBar = ({ progress }) => progress !== undefined
   && h("span", { class: "progress number" }, h("progress", { "aria-label": "Job progress", max: 100, value: progress }), `${progress}%`)
@@ -39,7 +33,7 @@ function followJob(queueId, id, result) {
 function replyParts({ reply }) {
   if (!reply) return [h("p", { class: "muted small" }, "No result was stored.")]
   const headers = Object.fromEntries(Object.entries(reply.headers ?? {}).map(([name, value]) => [name, namesCredential(name) ? "(hidden)" : value]))
-  return [h("h3", {}, `Result: status ${reply.status}${reply.bodyEncoding ? ", binary data shown as base64" : ""}`), attributeList(headers), ...body(reply.body)]
+  return [h("h3", {}, `Result: status ${reply.status}${reply.bodyEncoding ? ", binary data shown as base64" : ""}`), attributeList(headers), ...body(reply.body, "Result")]
 }
 
 /**
@@ -55,6 +49,6 @@ function recordDetails({ queue, redrivePolicy }, record) {
   // The list of records omits their replies.
   if (state === "acknowledged") loader(reply, async () => replyParts(record.reply ? record : await get(queueMessageAt(queue, messageId), { has: "messageId" })))()
   return [messageFacts(record, "finished"), lastFailure && h("div", { class: "note bad failure" }, reasonLine(lastFailure)),
-    request && requestHead(request), otherAttributes(record), reply,
+    state !== "acknowledged" && stackTrace(queue, record), request && requestHead(request), otherAttributes(record), record.body ? body(record.body) : [], reply,
     h("p", { class: "facts small" }, link(queue, "Link"), state === "deadLettered" && redrivePolicy && link(redrivePolicy.deadLetterQueueId, "Open the dead letter"))]
 }

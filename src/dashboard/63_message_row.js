@@ -42,14 +42,17 @@ function lastResult(message, state) {
 function messageSummary(message, state) {
   const request = requestOf(message)
   const priority = message.attributes?.[PRIORITY_ATTRIBUTE]
-  const preview = message.finishedAt ? jobTitle(message) : isBinary(message) ? "(binary data)" : message.body
+  const title = [jobName(message).name, request?.line].filter(Boolean).join(" ")
+  const preview = message.finishedAt && !message.body ? message.attributes?.[KEY_ATTRIBUTE] ?? message.messageId
+    : isBinary(message) ? "(binary data)" : message.body
   return [
     h("span", { class: "when muted" }, timeAt(messageTime(message))),
     h("span", { class: "state muted" }, STATES[state]),
-    h("span", { class: "what mono" }, request?.line ? [h("strong", {}, oneLine(request.line)), " "] : [],
-      h("span", { class: `preview${request?.line ? " muted" : ""}` }, oneLine(preview))),
+    h("span", { class: "what mono" }, title ? [h("strong", {}, oneLine(title)), " "] : [],
+      h("span", { class: `preview${title ? " muted" : ""}` }, oneLine(preview))),
     priority && badge(`Priority ${priority}`, ""),
     request && h("span", { class: "proof" }, verificationMark(request)),
+    message.runMilliseconds !== undefined && h("span", { class: "took number", title: "Duration of the last attempt" }, runTime(message.runMilliseconds)),
     h("span", { class: "result" }, lastResult(message, state)),
   ]
 }
@@ -79,6 +82,23 @@ const retryNote = ({ lastFailure, nextAttemptAt }) => (lastFailure || nextAttemp
   lastFailure && reasonLine(lastFailure),
   h("p", { class: "muted small" }, nextAttemptAt ? ["Next attempt ", moment(nextAttemptAt)] : "Reported by an earlier attempt"))
 
+/**
+ * A list omits stacks, so this gets the message again.
+ * @param {string} queueId
+ * @param {Message} message
+ */
+function stackTrace(queueId, message) {
+  if (!reasonOf(message)) return false
+  const node = h("div", {})
+  loader(node, async () => {
+    const current = message.stack ? message : await get(queueMessageAt(queueId, message.messageId), { has: "messageId" })
+    if (!current.stack) return []
+    if (reasonOf(current) !== reasonOf(message)) return [note("The job has failed again. Refresh to see its reason and stack.", "warn")]
+    return [h("pre", { class: "text", tabindex: "0", role: "group", "aria-label": "Stack trace" }, visibleText(current.stack))]
+  }, (error) => (error.status === 404 ? [] : [note(`The stack trace could not be loaded. ${inWords(error)}`, "warn")]))()
+  return node
+}
+
 // Replaces body(), because there is nothing to copy.
 const lostBody = () => [
   h("p", { class: "note warn failure" }, "The stored body and attributes are missing or damaged. This message cannot be delivered unless its file is restored."),
@@ -100,7 +120,7 @@ function messageFacts(message, state) {
     receiveCount > 0 && h("span", {}, `received ${plural(receiveCount, "time")}`),
     finishedAt && h("span", {}, "finished ", moment(finishedAt)),
     progress !== undefined && state !== "running" && h("span", {}, `stopped at ${progress}%`),
-    isBinary(message) && !finishedAt && h("span", {}, "binary data, shown as base64"),
+    isBinary(message) && Boolean(message.body) && h("span", {}, "binary data, shown as base64"),
     key !== undefined && h("span", {}, "key ", h("bdi", {}, key)),
     groupId !== undefined && h("span", {}, "group ", h("bdi", {}, groupId), seq !== undefined && ` · ${seq}`))
 }

@@ -4,7 +4,7 @@
 /**
  * @typedef {object} Message
  * @property {string} messageId
- * @property {string} body empty in the record of a finished job
+ * @property {string} body empty if the record of a finished job has none
  * @property {boolean} [bodyLost]
  * @property {string} [state] only in a get by id, and in a record
  * @property {string} sentAt
@@ -15,6 +15,8 @@
  * @property {string} [deliverAt]
  * @property {string} [nextAttemptAt]
  * @property {string} [lastFailure]
+ * @property {string} [stack] only in a get by id
+ * @property {number} [runMilliseconds]
  * @property {number} [progress]
  * @property {string} [finishedAt]
  * @property {{ status: number, headers?: Record<string, string>, body: string, bodyEncoding?: string }} [reply]
@@ -54,9 +56,12 @@ function exactState(message, listed) {
 class MessageScan {
   /** @type {Map<string, Match>} by id, because a busy queue can list a message twice */
   found = new Map()
+  /** @type {Run[]} the newest finished jobs, whether they match or not */
+  runs = []
   startedAt = Date.now()
   scanned = 0
   unsearched = 0
+  withoutBody = 0
   position = 0
   characters = 0
   kept = 0
@@ -76,6 +81,8 @@ class MessageScan {
     this.messageId = filter.message
     this.unreadStates = this.state === "all" && !filter.message ? ["visible", "inFlight", "delayed"] : [this.state]
   }
+
+  get needsRuns() { return this.state === "finished" && !this.messageId && this.runs.length < GROUPED_RECORDS }
 
   /**
    * @param {number} limit
@@ -122,6 +129,8 @@ class MessageScan {
     this.scanned++
     this.characters += size
     this.hasReasons ||= reason !== ""
+    if (this.needsRuns) this.runs.push(runOf(message))
+    if (state === "finished" && !message.body) this.withoutBody++
     if (this.text && !messageMatches(message, this.text)) {
       if (message.bodyLost) this.unsearched++
       this.found.delete(message.messageId)      // it may have matched before it failed again

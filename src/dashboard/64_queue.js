@@ -8,12 +8,12 @@ async function queuePage(id) {
   if (!queue) return
 
   const page = { queue, deadLetterName: "", node: h("div", {}) }
-  const onlyRetries = !location.hash.includes("?") && queue.counts.visible === 0 && queue.counts.retrying > 0
-  const messages = new MessagesCard(page, onlyRetries ? { ...filter, state: "retrying" } : filter)
+  const messages = new MessagesCard(page, location.hash.includes("?") ? filter : { ...filter, state: firstTab(queue) })
   const charts = new QueueCharts(queue.queue)
   const subscription = subscriptionCard(page, () => assess())
-  const health = new QueueHealth(page, messages, (now) => see(now), subscription.resume)
-  const schedules = schedulesCard()
+  const workers = workersCard(queue.queue)
+  const schedules = schedulesCard(page)
+  const health = new QueueHealth(page, { messages, workers, schedules }, (now) => see(now), subscription.resume)
   const settings = h("div", {})
   const marks = h("span", {})
   const numbers = h("div", {})
@@ -22,8 +22,8 @@ async function queuePage(id) {
   const move = button("Move messages…", () => redrive(page, page.queue))
   const chartsLast = queue.counts.deadLetterSource > 0 || location.hash.includes("?")
   const overview = h("section", { class: "card", "aria-label": "Counts" }, numbers, h("div", { class: "outlook" }, forecast, totals))
-  const sections = h("div", { class: "stack" }, health.panel.node, overview, !chartsLast && charts.node, messages.reasons.node, messages.node,
-    chartsLast && charts.node, schedules.node,
+  const sections = h("div", { class: "stack" }, health.panel.node, overview, !chartsLast && charts.node, messages.reasons.node, messages.names.node,
+    messages.node, chartsLast && charts.node, workers.node, schedules.node,
     h("div", { class: "halves even" }, subscription.node, h("div", { class: "stack" }, settings,
       card("Manage queue", {}, h("div", { class: "row" }, move,
         button("Purge…", () => purge(page), "danger"), button("Delete queue…", () => deleteQueue(page.queue), "danger"))))))
@@ -70,9 +70,21 @@ async function queuePage(id) {
   changed(queue)
   see(queue)
   messages.load()
+  workers.start()
   watch(sections, async () => see(await readLatest(() => page.queue, () => get(queueAt(queue.queue)))), (error) => {
     if (!error.passing) health.fail(error.status === 404 ? "This queue has been deleted." : inWords(error))
   })
+}
+
+/**
+ * The first state that has jobs, or "" for the default. The API does not count finished jobs, so the total stands in.
+ * @param {Queue} queue
+ */
+function firstTab(queue) {
+  /** @type {Record<string, number>} */
+  const counts = withRunning(queue.counts)
+  if (counts.visible > 0) return ""
+  return queueCounts(counts).find(([, state]) => counts[state] > 0)?.[1] ?? (queue.finishedRetentionSeconds && queue.totals?.acknowledged ? "finished" : "")
 }
 
 /**
@@ -96,8 +108,12 @@ function forecastText(queue) {
  * @param {MessagesCard} messages
  */
 function startTriage(messages) {
-  const target = messages.reasons.node.hidden ? messages.node : messages.reasons.node
-  const heading = target.querySelector("h2")
+  moveTo(messages.reasons.node.hidden ? messages.node : messages.reasons.node)
+}
+
+/** @param {HTMLElement} target a card */
+function moveTo(target) {
+  const heading = /** @type {HTMLElement} */ (target.querySelector("h2"))
   heading.tabIndex = -1
   heading.focus({ preventScroll: true })
   target.scrollIntoView()
@@ -144,6 +160,7 @@ function settingsCard(page, done) {
     deduplicationWindowSeconds: !q.deduplicationWindowSeconds,
     contentBasedDeduplication: q.kind !== "fifo" && !q.deduplicationWindowSeconds,
     fairGroups: true, maxInFlightPerGroup: true, finishedRetentionSeconds: !q.finishedRetentionSeconds, priorities: !q.priorities,
+    finishedBodies: !q.finishedRetentionSeconds,
   }
   return card("Settings", { head: button("Edit settings", () => editQueue(page, done), "plain") },
     note("", "warn"),
@@ -152,11 +169,11 @@ function settingsCard(page, done) {
         declaredMark(q.declared, id)]),
       q.fairGroups && ["Fair groups", q.maxInFlightPerGroup ? `on, at most ${count(q.maxInFlightPerGroup)} running per group` : "on, no limit per group",
         declaredMark(q.declared, "fairGroups")],
-      ["Retry delays", h("span", {}, delaysText(q.retryPolicy) ?? "none"), declaredMark(q.declared, "retryPolicy"),
+      ["Retry delays", h("span", {}, delaysText(q.retryPolicy) ?? "set by the worker, if any"), declaredMark(q.declared, "retryPolicy"),
         h("div", { class: "ignored muted small" }, "Push deliveries use the subscription's delays instead.")],
       q.rateLimit && ["Rate limit", rateText(q.rateLimit), declaredMark(q.declared, "rateLimit")],
       ["Dead letters", ...(q.redrivePolicy
-        ? ["to ", dead, ` after ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]
+        ? ["to ", dead, ` after at most ${plural(q.redrivePolicy.maxReceiveCount, "receive")}`]
         : ["off (messages are retried until they expire)"]), declaredMark(q.declared, "redrivePolicy")],
       q.redrivePolicy && ["On expiry", q.deadLettersOnExpiry ? "dead-letter" : "delete", declaredMark(q.declared, "redrivePolicy.onExpiry")],
       q.counts.deadLetterSource > 0 && ["Dead-letter queue for", sources],

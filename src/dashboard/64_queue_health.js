@@ -15,11 +15,11 @@ class QueueHealth {
 
   /**
    * @param {QueuePage} page
-   * @param {MessagesCard} messages
+   * @param {{ messages: MessagesCard, workers: { node: HTMLElement }, schedules: { node: HTMLElement } }} cards
    * @param {(queue: Queue) => void} onChanged
    * @param {() => Promise<void>} resumeDeliveries
    */
-  constructor(page, messages, onChanged, resumeDeliveries) {
+  constructor(page, { messages, workers, schedules }, onChanged, resumeDeliveries) {
     const showMessages = (/** @type {Partial<Filter>} */ filter) => async () => {
       await messages.reset(filter)
       startTriage(messages)
@@ -43,6 +43,9 @@ class QueueHealth {
     this.showRetries = button("Show failure reasons", showMessages({ state: "retrying" }), "")
     this.showVisible = button("Show failure reasons", showMessages({}), "")
     this.showOwn = button("Show failure reasons", showMessages({}), "")
+    this.showFinished = button("Show finished jobs", showMessages({ state: "finished" }), "")
+    this.showWorkers = button("Show workers", () => moveTo(workers.node), "")
+    this.showSchedules = button("Show schedules", () => moveTo(schedules.node), "")
     this.redriveOwn = button("Redrive…", () => redrive(page, page.queue), "")
     this.openTarget = h("a", { class: "button" }, "Open dead letters")
     this.redriveTarget = button("Redrive dead letters…", () => redrive(page, this.deadLetterQueue), "")
@@ -59,12 +62,12 @@ class QueueHealth {
 
   async loadReason() {
     const { queue, counts, problems } = this.page.queue
-    if (!problems?.some(({ code }) => code === "jobs_failing") || Date.now() < this.reasonDue) return
+    if (!problems?.some(isJobFailure) || Date.now() < this.reasonDue) return
     this.reasonDue = Date.now() + REASON_REFRESH_MS
     const state = counts.retrying ? "retrying" : counts.visible ? "visible" : "inFlight"
     /** @type {{ messages: Message[] }} */
     const { messages } = await get(`${queueAt(queue)}/messages?limit=${REASON_SAMPLE}&state=${state}`, { has: "messages" }).catch(() => ({ messages: [] }))
-    this.reason = messages.find((message) => message.lastFailure)?.lastFailure ?? ""
+    this.reason = messages.sort((a, b) => b.receiveCount - a.receiveCount).find((message) => message.lastFailure)?.lastFailure ?? ""
   }
 
   /**
@@ -72,7 +75,7 @@ class QueueHealth {
    * @returns {Partial<Diagnosis>}
    */
   remedy(code) {
-    const { queue: { counts, state }, subscription } = this.page
+    const { queue: { counts, state, finishedRetentionSeconds }, subscription } = this.page
     const retries = [this.showRetries, this.runNow]
     switch (code) {
       case "deliveries_failing": {
@@ -84,11 +87,15 @@ class QueueHealth {
           actions: [Boolean(counts.retrying) && this.showRetries, !isPaused && this.runNow],
         }
       }
+      case "retries_failing":
       case "jobs_failing": return {
         facts: [this.reason !== "" && ["For example: ", h("code", {}, oneLine(this.reason))]],
         actions: counts.retrying ? retries : [counts.visible > 0 && this.showVisible],
       }
       case "retrying": return { actions: retries }
+      case "no_workers": return { actions: [this.showWorkers] }
+      case "schedule_blocked": return { actions: [this.showSchedules] }
+      case "results_dropped": return { actions: [Boolean(finishedRetentionSeconds) && this.showFinished] }
       case "paused": return { actions: [this.resume] }
       case "subscription_paused": return { actions: [Boolean(subscription) && this.resumeDeliveries] }
       case "dead_letters": return { actions: [this.showOwn, this.redriveOwn] }

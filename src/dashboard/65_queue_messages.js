@@ -5,6 +5,7 @@ function sendMessage(page) {
   const { queue } = page
   const fifo = queue.kind === "fifo"
   const text = field("body", "Body", { type: "textarea", hint: `Text, up to ${bytes(queue.maxMessageBytes)}.` })
+  const name = field("jobName", "Job name", { wide: true, hint: "Optional. Selects the handler in a Node.js or Python worker." })
   const attributes = pairsField("attributes", "Attribute", "Up to 10. Consumers receive them with the body.")
   const group = (fifo || queue.fairGroups) && field("groupId", "Group ID", {
     hint: fifo ? "Messages in a group are received in order." : "Optional. Groups take turns.",
@@ -28,10 +29,16 @@ function sendMessage(page) {
 
   askIn({
     title: `Send a message to ${queue.name}`, action: "Send",
-    inside: [text.node, h("div", { class: "fields" }, group && group.node, dedup && dedup.node, delay && delay.node, due && due.node,
+    inside: [text.node, h("div", { class: "fields" }, name.node, group && group.node, dedup && dedup.node, delay && delay.node, due && due.node,
       key && key.node, ifExists && ifExists.node, priority && priority.node), attributes.node],
     async submit() {
       const message = { body: text.input.value, attributes: attributes.pairs() }
+      if (name.text) {
+        if (message.attributes?.[NAME_ATTRIBUTE] !== undefined) {
+          throw new Refused(400, "invalid_argument", `The attribute ${NAME_ATTRIBUTE} also sets the name. Remove one of them.`, { field: "jobName" })
+        }
+        message.attributes = { [NAME_ATTRIBUTE]: name.text, ...message.attributes }
+      }
       if (dedup && dedup.text) message.deduplicationId = dedup.text
       if (group && group.text) message.groupId = group.text
       if (key && key.text) Object.assign(message, { key: key.text, ifExists: ifExists.input.value })
@@ -52,15 +59,32 @@ function sendMessage(page) {
   })
 }
 
+/**
+ * The API looks up only unreceived jobs by key, so this scans the others.
+ * @param {string} queueId
+ * @param {string} key
+ * @param {() => boolean} cancelled
+ * @returns {Promise<Message>}
+ */
+async function findReceived(queueId, key, cancelled) {
+  const scan = new MessageScan(queueId, { ...NO_FILTER, state: "inFlight", search: `${KEY_ATTRIBUTE}=${key}` })
+  while (!scan.done && !cancelled() && scan.scanned < UNASKED_MESSAGES && scan.characters < UNASKED_CHARACTERS) {
+    await scan.readPage(SEARCH_PAGE, cancelled)
+    for (const { message } of scan.found.values()) if (message?.attributes?.[KEY_ATTRIBUTE] === key) return message
+  }
+  const others = scan.done ? "a running or retrying one" : `any of the first ${count(scan.scanned)} in flight. For the rest, use Search`
+  throw new Refused(400, "invalid_argument", `No unreceived message has this key. Neither does ${others}.`, { field: "key" })
+}
+
 /** @param {Queue} queue */
 function findByKey(queue) {
-  const key = field("key", "Job key", { hint: "Finds a message that has not been received. For others, use Search." })
-  askIn({
+  const key = field("key", "Job key", { hint: "Finds the key's unreceived job, or else one that is running or retrying." })
+  const { dialog } = askIn({
     title: "Find a message by its job key", action: "Find", inside: [key.node],
     async submit() {
       const [message] = (await get(`${queueAt(queue.queue)}/messages?key=${encodeURIComponent(key.text)}`, { has: "messages" })).messages
-      if (!message) throw new Refused(400, "invalid_argument", "No unreceived message has this key.", { field: "key" })
-      location.hash = messagesHref(queue.queue, { message: message.messageId })
+      const { messageId } = message ?? await findReceived(queue.queue, key.text, () => !dialog.open)
+      location.hash = messagesHref(queue.queue, { message: messageId })
     },
   })
 }

@@ -5,7 +5,8 @@
  * An older node reports neither the expression nor the time zone.
  * @typedef {{ name: string, cron?: string | null, everySeconds?: number, timeZone?: string, nextRunAt: string | null, lastRunAt: string | null,
  *   declared?: boolean, overridden?: boolean, overdueSince?: string, body?: string, attributes?: Record<string, string>, groupId?: string,
- *   overlap?: string, catchUpSeconds?: number, owner?: Resource }} Schedule the project's list adds the owner, which is its queue
+ *   overlap?: string, catchUpSeconds?: number, priority?: number, lastMessageId?: string, owner?: Resource }} Schedule
+ *   the project's list adds the owner, which is its queue
  */
 
 const SCHEDULE_ROWS = 100
@@ -38,28 +39,56 @@ function nextRun({ cron, timeZone, nextRunAt, overridden, overdueSince }) {
  * Only a queue's own response has these, and only for the schedules that were set through the API.
  * @param {Schedule} schedule
  */
-function scheduleOptions({ body: text, attributes, groupId, overlap, catchUpSeconds }) {
+function scheduleOptions({ body: text, attributes, groupId, overlap, catchUpSeconds, priority }) {
   const facts = [text && h("code", {}, oneLine(text)), groupId && ["group ", h("bdi", {}, groupId)], overlap === "skip" && "skips overlapping runs",
-    catchUpSeconds && `catches up for ${duration(catchUpSeconds)}`]
+    catchUpSeconds && `catches up for ${duration(catchUpSeconds)}`, priority && `priority ${priority}`]
   return h("div", {}, h("p", { class: "facts small" }, facts.filter(Boolean).map((fact) => h("span", {}, fact))), attributeList(attributes))
 }
 
-/** @param {string} caption */
-const schedulesTable = (caption) => liveTable({
-  caption, columns: [["Name"], ["Runs", "rule"], ["Next run", "n"], ["Last run", "n"]],
+/**
+ * @param {string} queueId
+ * @param {string} name
+ * @param {() => void} onRun
+ */
+function runSchedule(queueId, name, onRun) {
+  confirmIn({
+    title: `Run ${name} now?`, action: "Run now", kind: "first", inside: [h("p", {}, "This sends one extra run. The next scheduled run does not change.")],
+    async submit() {
+      const path = `${queueAt(queueId)}/schedules/${encodeURIComponent(name)}/run-now`
+      const { messages: [run] } = await post(path, {}, { has: "messages" }).catch((error) => {
+        throw error.code === "not_found" ? new Refused(404, error.code, "The responding node is older than 0.7.0, and cannot run a schedule now.") : error
+      })
+      say(run.duplicate ? `Skipped: the previous run of ${name} has not finished.` : `A run of ${name} was sent.`)
+      onRun()
+    },
+  })
+}
+
+/**
+ * @param {string} caption
+ * @param {() => void} onRun
+ * @param {string} pageQueueId for schedules without an owner
+ */
+const schedulesTable = (caption, onRun, pageQueueId = "") => liveTable({
+  caption, columns: [["Name"], ["Runs", "rule"], ["Next run", "n"], ["Last run", "n"], ["Actions", "acts"]],
   key: (/** @type {Schedule} */ { owner, name, declared }) => `${owner?.queue} ${name} ${declared}`,
   title: (/** @type {Schedule} */ { owner, name, declared = true }) =>
     [owner && [queueLink(owner), " / "], name, declared && h("span", { class: "source" }, "nginx.conf")],
-  put(/** @type {Schedule} */ schedule, /** @type {HTMLElement[]} */ [rule, next, last]) {
-    const { cron, everySeconds, timeZone, lastRunAt } = schedule
+  put(/** @type {Schedule} */ schedule, /** @type {HTMLElement[]} */ [rule, next, last, actions]) {
+    const { name, cron, everySeconds, timeZone, lastRunAt, lastMessageId, overridden, owner } = schedule
+    const queueId = owner?.queue ?? pageQueueId
+    const lastRun = lastMessageId ? h("a", { href: messagesHref(queueId, { message: lastMessageId }) }, moment(lastRunAt)) : h("span", {}, moment(lastRunAt))
     rule.replaceChildren(...(cron ? [h("code", {}, cron), ` in ${timeZone}`] : [everySeconds ? `every ${delayText(everySeconds)}` : "–"]), scheduleOptions(schedule))
     next.replaceChildren(...nextRun(schedule))
-    last.replaceChildren(moment(lastRunAt))
+    if (!lastRun.isEqualNode(last.firstChild)) last.replaceChildren(lastRun)
+    // The name of an overridden schedule would run the declared one.
+    keepChildren(actions, overridden ? [] : [actions.firstElementChild ?? button("Run now…", () => runSchedule(queueId, name, onRun), "plain")])
   },
 })
 
-function schedulesCard() {
-  const table = schedulesTable("Schedules that send to this queue")
+/** @param {QueuePage} page */
+function schedulesCard(page) {
+  const table = schedulesTable("Schedules that send to this queue", () => page.again(), page.queue.queue)
   const node = card("Schedules", { class: "table schedules" }, h("div", {}, table.node))
 
   /** @param {Schedule[]} [schedules] */
@@ -82,7 +111,7 @@ const listSchedules = (query) => get(`/queues?${query}&view=schedules`, { has: "
 })
 
 function schedulesPage() {
-  const table = schedulesTable("The project's schedules, by their next run")
+  const table = schedulesTable("The project's schedules, by their next run", () => watchAgain(box))
   const frame = h("div", { class: "card table schedules" }, table.node)
   const box = h("div", {}, h("p", { class: "muted", "aria-busy": "true" }, "…"))
   const search = h("input", { type: "search", "aria-label": "Search schedules", placeholder: "Search by queue or schedule …", oninput: draw })

@@ -1,7 +1,7 @@
 // The dashboard in a real Chromium: the stories of t/client/dashboard, one per core (at most four).
 // The last ones change or stop Redis, so they run alone. Environment: URL, CHROMIUM, MODULES,
 // KEY (may all), LIMITED (may little), READER (may look at logs alone), BACKLOG (the queues_backlog_path),
-// WEBHOOK_SECRET, APP_IS_UP (the inbox's application fails until this file exists),
+// NO_PEEK (may only get queues), WEBHOOK_SECRET, APP_IS_UP (the inbox's application fails until this file exists),
 // ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, REDIS_CLOCK, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
 // of stories, with commas; all where it is missing), WAITING_RETRIES (the size of twoCauses; default: 1100).
 // Lines "ok - what" and "not ok - what" tell how it went.
@@ -25,6 +25,7 @@ import { keyboard } from "./dashboard/keyboard.mjs"
 import { late } from "./dashboard/late.mjs"
 import { logs, logsReadable } from "./dashboard/logs.mjs"
 import { moves } from "./dashboard/moves.mjs"
+import { jobSummaries, namedJobs, packages } from "./dashboard/named_jobs.mjs"
 import { policies, policyWarning, queueRate } from "./dashboard/policies.mjs"
 import { full, manyQueues, noRetryDelay, problems, unreachable } from "./dashboard/problems.mjs"
 import { pushes } from "./dashboard/pushes.mjs"
@@ -49,7 +50,8 @@ try {
   const only = process.env.ONLY?.split(",")
   const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, policyWarning, queueRate, sampling, sqs, deduplication, jobKeys, readable, triage, selection, binary, attention, vectors, bulk, workers, large, scheduled,
     twoCauses, waiting, allFailed, allStates, retriesOnOlderNode, queuePolicy, pause, fairGroups, schedules, replay, backlog, history,
-    problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates, staleRefresh, outages, jobOptions, finished, projectSchedules })
+    problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates, staleRefresh, outages, jobOptions, finished, projectSchedules,
+    packages, namedJobs, jobSummaries })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: Math.min(4, availableParallelism()) }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

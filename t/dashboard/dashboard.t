@@ -16,6 +16,7 @@ use NgxQueues::Push;
 
 my $limited = 'qk_limited';
 my $reader = 'qk_reader';           # of logs
+my $no_peek = 'qk_no_peek';
 my $dir = temp_dir();
 my $secret = 'a webhook secret of the dashboard test';
 
@@ -47,6 +48,7 @@ my $p = NgxQueues::Push->new(workers => 2,
             . ' queues_gate o/gates/app max_concurrency=8; queues_gate o/gates/model;',
     keys => [sha256_hex($limited)
              . ' limited queues.get,queues.messages.peek o/rights/seen',
+             sha256_hex($no_peek) . ' no-peek queues.get o/namedJobs/*',
              sha256_hex($reader) . ' reader queen.read.queues o/logs/*'],
     server => 'location /dashboard/ { queues_dashboard; }'
               . ' location /api/v1/ { queues_queen_api o/logs; }'
@@ -70,7 +72,7 @@ my $p = NgxQueues::Push->new(workers => 2,
 my $s = $p->server;
 my $files = $p->tls->files('*.example.com');
 
-stories_ok('dashboard.mjs', $s, LIMITED => $limited,
+stories_ok('dashboard.mjs', $s, LIMITED => $limited, NO_PEEK => $no_peek,
     READER => $reader, BACKLOG => $s->dir . '/backlog',
     WEBHOOK_SECRET => $secret, APP_IS_UP => $s->dir . '/app_is_up',
     ENDPOINT_CERTIFICATE => $files->{certificate}, ENDPOINT_KEY => $files->{key},

@@ -83,7 +83,7 @@ export async function finished(t) {
   await search(page, "report")
   await page.getByRole("link", { name: "Look for it in the finished jobs" }).click()
   await page.getByText("Searched 3 finished jobs: 1 match.").waitFor()
-  t.is(await rows.getByRole("group", { name: "Body" }).textContent(), "<b>42 rows", "a finished job shows its result, as text")
+  t.is(await rows.getByRole("group", { name: "Result" }).textContent(), "<b>42 rows", "a finished job shows its result, as text")
   t.is(await rows.locator(".reply dd").allTextContents(), ["text/html", "(hidden)"], "with its headers, but no credentials")
   await search(page, "e")
   await page.getByText("Searched 3 finished jobs: 3 matches.").waitFor()

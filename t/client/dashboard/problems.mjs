@@ -52,6 +52,8 @@ async function createProblems(t) {
   }
   await send(t, "orders", 4)
   await create("videos")
+  // Without a running job, these would get no_workers on a slow machine.
+  for (const name of ["avatars", "videos"]) await t.api("POST", `/queues/${name}/messages/receive`, { visibilityTimeoutSeconds: 3600 })
   await create("webhooks")
   const { url } = Object.assign(await t.endpoint(), { status: 503, body: () => "no database" })
   const { subscription } = await t.api("POST", "/subscriptions", { queueId: "webhooks", target: { url }, retryPolicy: { delaysSeconds: [3600] } })

@@ -40,7 +40,7 @@ export async function readable(t) {
     await dialog(page).waitFor()
     await check("create")
     await page.keyboard.press("Escape")
-    await page.getByRole("link", { name: long }).click()
+    await page.getByRole("table", { name: /^Queues with/ }).getByRole("link", { name: long }).click()
     await page.getByRole("button", { name: "Open all" }).click()
     await page.locator("pre.text").nth(3).waitFor()
     await toSubscription(page)

@@ -180,6 +180,8 @@ export async function allStates(t) {
   await t.api("POST", "/queues/jobs/messages", { body: "order-delayed", delaySeconds: HOUR })
   const page = await t.inside("#/queues/jobs")
   const messages = within(page, "Messages")
+  await previews(page).getByText("order-delayed").waitFor()
+  await choose(page, "Visible")
   await messages.getByRole("link", { name: "Delayed" }).click()
   await previews(page).getByText("order-delayed").waitFor()
 

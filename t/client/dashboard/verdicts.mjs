@@ -102,6 +102,8 @@ export async function stoppedWorker(t) {
   await t.api("POST", "/queues/brief/messages/receive", {})
   const page = await t.inside()
   await agrees(t, page, queue(t, "brief"), "expired")
+  await agrees(t, page, queue(t, "reports"), "no_workers")
+  await t.api("POST", "/queues/reports/messages/receive", { visibilityTimeoutSeconds: 3600 })
   await agrees(t, page, queue(t, "reports"), "old_backlog")
   await settle(t, "reports", "ack")
   await t.until(page, within(page, "Health").getByText("Healthy"))
