@@ -70,14 +70,20 @@ scenario $server, 'a stop during a poll', sub {
     $app->queue(connection => { url => $relay->url })->work;
     $relay->reject($relay->take('GET'), 403);
 
-    my $poll = $relay->take;
+    my $skip_check_ins = sub {
+        while (my $request = $relay->take) {
+            return $request if $request->{path} !~ m{/workers\z};
+            $relay->pass($request);
+        }
+    };
+    my $poll = $skip_check_ins->();
     my $stopped_at = time;
 
     $app->call('stop');
     ok(IO::Select->new($poll->{socket})->can_read(scaled(30)), 'half-closes it');
     cmp_ok(time - $stopped_at, '>', 0.15, 'but not immediately');
     $relay->pass($poll);
-    $relay->pass($relay->take);
+    $relay->pass($skip_check_ins->());
     $app->await('stopped');
     is(($app->messages('visible'))[0]{receiveCount}, 0, 'and returns a job that still arrives');
 };

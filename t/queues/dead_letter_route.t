@@ -40,14 +40,13 @@ Access-Control-Allow-Origin: *
 --- request eval: main::both_routes('"x' . '\u00e9' x 20_000 . '"')
 --- error_code eval: [200, 200]
 
-=== an unattempted delivery has no reason
+=== an unattempted delivery can have a reason
 --- request
 POST /v1/receipts/visibility
 {"entries":[{"receiptHandle":"x","visibilityTimeoutSeconds":0,"attempted":false,"reason":""}]}
---- error_code: 400
---- response_body_like: entries\[0\]\.attempted.* cannot be false if there is a .*reason
+--- response_body_like: receipt_handle_invalid
 
-=== an attempted one can
+=== so can an attempted one
 --- request
 POST /v1/receipts/visibility
 {"entries":[{"receiptHandle":"x","visibilityTimeoutSeconds":0,"attempted":true,"reason":"a"}]}

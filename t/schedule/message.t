@@ -77,6 +77,7 @@ subtest 'the Queues API' => sub {
     is_deeply($message->{attributes}, \%attributes, 'the attributes');
     is_deeply(queue($client, 'jobs')->{schedules},
               [{ name => 'report', cron => '30 2 * * *', timeZone => 'Europe/Berlin', lastRunAt => $run,
+                 lastMessageId => $message->{messageId},
                  nextRunAt => '2030-04-01T00:30:00Z', declared => JSON::PP::true }], 'GetQueue');
 };
 

@@ -125,7 +125,7 @@ subtest 'each run is sent once' => sub {
               'with the default body');
     is(counted('sent') . ' ' . counted('missed'), '5 0', 'and counted once');
     is_deeply(queue($_->client, 'jobs')->{schedules},
-              [{ %tick, nextRunAt => rfc3339($now + 1),
+              [{ %tick, nextRunAt => rfc3339($now + 1), lastMessageId => (messages('jobs'))[-1]{messageId},
                  lastRunAt => rfc3339($now) }], 'GetQueue has the last run')
         for @nodes;
 };
