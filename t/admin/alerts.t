@@ -43,7 +43,10 @@ queue('mailing', rateLimit => { messages => 2, periodSeconds => 60, burst => 2 }
 queue('address')->send(('x') x 50);
 $site->subscribe(queue => queue('customer', maxBacklog => 3), retryPolicy => { delaysSeconds => [5], pauseOn => [410] })
     ->on({ status => 410 });
-$site->subscribe(queue => queue('reporting'), format => 'raw', reportQueueId => queue('reports')->name);
+
+# Each jump of the clock ends its lease, which takes real time to renew. So it runs for only 20 minutes.
+my $reporting = $site->subscribe(queue => queue('reporting'), format => 'raw', reportQueueId => queue('reports')->name);
+
 $server->client->delete(queue('reports')->path);
 
 for my $minute (1 .. $MINUTES) {
@@ -61,6 +64,7 @@ for my $minute (1 .. $MINUTES) {
 
     work(queue($_)) for qw/emails address mailing/, $is_deploying ? () : 'healthy';
     wait_for { queue('reporting')->counts eq '0 0 0' } if $minute <= 20;
+    $server->client->delete($reporting->{at}) if $minute == 20;
     wait_for { queue('blocked')->get->{json}{problems}[0] } if $minute == 63;
 
     my %values = $server->client->get('/metrics')->{body} =~ /^(queues_(?:problem|queue_|messages_|sends_)\S+) (\S+)$/mg;
@@ -74,7 +78,7 @@ my @expected = (
     (map { sprintf '{queue="%s", code="%s", severity="warning"}', split }
          'codes no_workers', 'codes old_backlog', 'keyed no_workers', 'emails retries_failing',
          'blocked schedule_blocked', 'reporting reports_dropped', 'address jobs_failing',
-         'customer full', 'customer subscription_paused', 'customer old_backlog'),
+         'customer full', 'customer subscription_paused', 'customer old_backlog', 'customer deliveries_failing'),
     '{reason="queue_full", severity="warning"}',
 );
 my $dir = temp_dir();

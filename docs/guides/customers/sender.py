@@ -50,11 +50,17 @@ def open_database() -> sqlite3.Connection:
     return connection
 
 
+def encode(value: object) -> bytes:
+    """Escapes can triple the size, and only a lone surrogate needs one."""
+    text = json.dumps(value, ensure_ascii=False)
+    return text.encode(errors="backslashreplace")
+
+
 def api(method: str, path: str, body: object = None, *, key: str = "",
         ignore: str = "") -> Any:
     """Returns None for the error code `ignore`. Others raise an OSError."""
     request = urllib.request.Request(
-        API + path, None if body is None else json.dumps(body).encode(),
+        API + path, None if body is None else encode(body),
         {"Authorization": f"Bearer {os.environ['QUEUES_KEY']}",
          "Content-Type": "application/json",
          **({"Idempotency-Key": key} if key else {})}, method=method)
@@ -170,10 +176,8 @@ def remove(name: str) -> None:
 
 def send(name: str, event_type: str, event_id: str, data: str, key: str) -> str:
     """Returns the message id, or "" if the endpoint's queue is full."""
-    event = {"id": event_id, "type": event_type, "data": json.loads(data)}
-    # Escapes can triple the size, and only a lone surrogate needs one.
-    body = json.dumps(event, ensure_ascii=False).encode(
-        errors="backslashreplace").decode()
+    body = encode(
+        {"id": event_id, "type": event_type, "data": json.loads(data)}).decode()
     sent = api("POST", f"/queues/{name}/messages", {
         "body": body, "attributes": {"eventId": event_id, "type": event_type},
     }, key=key, ignore="queue_full")

@@ -8,6 +8,10 @@ require "ostruct"
 require "sidekiq"
 require "yaml"
 
+class String
+  def constantize = Object.const_get(self)
+end
+
 module Rails
   def self.env = OpenStruct.new(test?: ARGV[0] == "test")
 end

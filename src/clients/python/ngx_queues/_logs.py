@@ -66,7 +66,7 @@ class _Forwarder(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         try:
             self.format(record)  # sets message and exc_text
-            fields = {**vars(record), "args": None, "exc_info": None}
+            fields = dict(vars(record), args=None, exc_info=None)
             if not isinstance(record.msg, dict):  # as in structured logging
                 fields["msg"] = record.message
             line = json.dumps([self._logger_name, {
