@@ -113,7 +113,7 @@ end
 
 
 local function is_one_job(queue)
-    return queue.backlog + queue.attempts.dead_lettered == 1
+    return queue.backlog + queue.attempts.dead_lettered <= 1
            and queue.attempts.failed == queue.attempts.total
 end
 

@@ -19,6 +19,7 @@ local Lifetime = require('lib.lifetime')
 local call, try, match, random = redis.call, redis.pcall, string.match, math.random
 
 local STEP = 100                -- records or index entries
+local SAMPLE_PAGES = 5
 local FIFO_STEP = 20            -- groups, each of which can have many records
 
 
@@ -51,24 +52,35 @@ local function read_deliveries(queue, ids)
 end
 
 
--- How many of the retries that are due last have failed so often.  Postponed ones do not count.
+-- How many of the retries that are due last have failed so often.  Postponed ones do not
+-- count, so it reads a few more pages if there are any.
 function Audit.count_repeated(queue, sample, failures)
-    local ids, count = redis.pcall('ZRANGE', Waits.key(queue), -sample, -1), 0
+    local count, sampled = 0, 0
 
-    if not ids[1] then
-        return 0
-    end
+    for page = 1, SAMPLE_PAGES do
+        local ids = redis.pcall('ZRANGE', Waits.key(queue), (page - 1) * sample,
+                                page * sample - 1, 'REV')
 
-    local fields, deadlines, entries = read_deliveries(queue, ids)
+        if not ids[1] then
+            break
+        end
 
-    for index, id in ipairs(ids) do
-        local field = fields[index]
-        local score = field and Waits.score(field, tonumber(deadlines[index]) or 0, Context.now())
+        local fields, deadlines, entries = read_deliveries(queue, ids)
 
-        if score and score > 0 and field:sub(1, 1) ~= TokenField.NOBODY
-            and tonumber(entries and entries[id].count or match(field, ':(%d+):')) >= failures
-        then
-            count = count + 1
+        for index, id in ipairs(ids) do
+            local field = fields[index]
+
+            if field and field:sub(1, 1) ~= TokenField.NOBODY then
+                local score = Waits.score(field, tonumber(deadlines[index]) or 0, Context.now())
+                local receives = entries and entries[id].count or match(field, ':(%d+):')
+
+                sampled = sampled + 1
+                count = count + ((score or 0) > 0 and tonumber(receives) >= failures and 1 or 0)
+            end
+        end
+
+        if sampled >= sample or #ids < sample then
+            break
         end
     end
 

@@ -107,8 +107,7 @@ class FilterForm {
     const onsubmit = (/** @type {Event} */ event) => {
       event.preventDefault()
       const search = this.search.value.trim()
-      // "all" covers only stored messages. The URL has a tab only if the user chose it.
-      const widens = search && urlParameters().get("state") !== "finished"
+      const widens = search && !this.state.querySelector("[value=finished]:checked")      // "all" covers only stored messages
       apply({ search, since: timestampIn(this.since), until: timestampIn(this.until), ...(widens && { state: "" }) })
     }
     const timeInput = (/** @type {"since" | "until"} */ bound) => h("input", {

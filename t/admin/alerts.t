@@ -63,7 +63,7 @@ for my $minute (1 .. $MINUTES) {
     my $is_deploying = $minute >= 30 && $minute <= 32;
 
     work(queue($_)) for qw/emails address mailing/, $is_deploying ? () : 'healthy';
-    wait_for { queue('reporting')->counts eq '0 0 0' } if $minute <= 20;
+    wait_for { queue('reporting')->counts eq '0 0 0' && $reporting->status->{health} eq 'healthy' } if $minute <= 20;
     $server->client->delete($reporting->{at}) if $minute == 20;
     wait_for { queue('blocked')->get->{json}{problems}[0] } if $minute == 63;
 

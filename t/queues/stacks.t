@@ -84,6 +84,23 @@ for my $case ([ standard => [], {} ], [ FIFO => [ kind => 'fifo' ], { groupId =>
     };
 }
 
+for my $case ([ 'a timeout', 2, 31 ], [ 'expiry', 9, 600 ]) {
+    my ($cause, $receives, $seconds) = @$case;
+    my ($dead, $queue) = queues([], retentionSeconds => 1200);
+
+    $client->patch($queue->path, { redrivePolicy =>
+        { deadLetterQueueId => $dead->name, maxReceiveCount => $receives, onExpiry => 'deadLetter' } });
+
+    my ($id) = $queue->send('x');
+
+    report(visibility => {}, $queue->receive);
+    $queue->receive;
+    $clock->advance($seconds);
+    $queue->counts;
+    is(job($dead, $id)->{stack}, $STACK, "a dead letter after $cause has the last stack");
+    like(($dead->receive)[0]{attributes}{'ezgh.deadLetterReason'}, qr/\Q$REASON\E\z/, 'apart from its reason');
+}
+
 subtest 'records' => sub {
     my ($dead, $queue) = queues([], finishedRetentionSeconds => 600);
     my $finish = sub {

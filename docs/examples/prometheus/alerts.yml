@@ -9,10 +9,14 @@ groups:
   # long a problem must last. max_over_time() bridges short interruptions.
   - name: queues-problems
     rules:
+      # An error is minor only if it has been so for all of the last 5 minutes.
       - alert: QueuesFailing
         expr: >
-          max by (organization, project, queue, gate, code, minor) (
-            max_over_time(queues_problem{severity="error"}[1m]))
+          max by (organization, project, queue, gate, code) (
+            max_over_time(queues_problem{severity="error"}[1m])
+            and ignoring (minor) max_over_time(queues_problem{minor=""}[5m]))
+          or ignoring (minor) max by (organization, project, queue, code, minor) (
+            max_over_time(queues_problem{severity="error", minor="true"}[1m]))
         for: 3m
         labels:
           # A failing endpoint can be a customer's, and its messages wait.

@@ -603,6 +603,19 @@ tests:
           - { labels: '{code="unknown", severity="warning"}', value: 1 }
           - { labels: '{reason="redis_full", severity="critical"}', value: 1 }
 
+  - name: an error that is only sometimes minor is critical
+    interval: 1m
+    input_series:
+      - series: queues_problem{queue="q", code="jobs_failing", severity="error"}
+        values: 1 stale _ _ 1 stale _ _ 1
+      - series: queues_problem{queue="q", code="jobs_failing", severity="error", minor="true"}
+        values: _ 1 1 1 stale 1 1 1 stale
+    promql_expr_test:
+      - expr: max by (severity) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{severity="critical"}', value: 1 }
+
   - name: dead letters alert while new ones arrive
     interval: 1m
     input_series:

@@ -34,7 +34,8 @@ static int  queuectl_line_has_unused_key;
 
 static const char *const  queuectl_line_history[] = {
     "messageId", "sentAt", "firstReceivedAt", "receiveCount", "receiptHandle",
-    "seq", "state", "nextAttemptAt", "lastFailure", "stack", "progress", NULL
+    "seq", "state", "nextAttemptAt", "lastFailure", "stack", "progress",
+    "finishedAt", "runMilliseconds", "reply", NULL
 };
 
 

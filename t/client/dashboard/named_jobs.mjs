@@ -166,7 +166,7 @@ export async function namedJobs(t) {
   await t.visit(page, "#/queues/jobs")
   await within(page, "Finished jobs by name").waitFor()
   await search(page, "nothing")
-  await follow(page, "Look for it in the finished jobs")
+  t.ok(await tab(page, "Finished").isChecked(), "an idle queue opens on its finished jobs, and searches them")
   await press(within(page, "Finished jobs by name"), AS_TEXT)
   t.is(await page.getByRole("group", { name: "Body" }).textContent(), AS_TEXT, "so does a kept body")
 

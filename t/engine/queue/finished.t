@@ -190,13 +190,15 @@ subtest 'above 90% of maxmemory' => sub {
     f('queue_update', "q$queue", fr => $_) for 0, 3600;
 
     my @jobs = start_jobs($queue, 10);
-    my %others = map {
-        local $NgxQueues::Functions::root = "ngxq:{o/p$_}";
+    my @others = map { "ngxq:{o/p$_}" } 1 .. 4;
+
+    for my $project (@others) {
+        local $NgxQueues::Functions::root = $project;
 
         my $other = create('jobs', fr => 3600);
 
-        ($NgxQueues::Functions::root => [ $other, 'x' x 20_000, start_jobs($other, 10) ]);
-    } 1 .. 6;
+        reply_to($other, 'x' x 13_000, start_jobs($other, 10));
+    }
 
     $r->call(SETRANGE => 'filler', 20 << 20, 'x');
 
@@ -205,20 +207,13 @@ subtest 'above 90% of maxmemory' => sub {
     $r->call(qw/CONFIG SET maxmemory/, $maxmemory);
     advance(1);
 
-    my $share = sub { sum0(map { $r->call('HGET', "$_:fb", 'total') // 0 } $root, keys %others) / $maxmemory };
-
-    for my $project (keys %others) {
-        local $NgxQueues::Functions::root = $project;
-
-        advance(1);
-        reply_to(@{ $others{$project} });
-    }
+    my $share = sub { sum0(map { $r->call('HGET', "$_:fb", 'total') // 0 } $root, @others) / $maxmemory };
 
     reply_to($queue, 'ok', $_) for @jobs;
     is(scalar records_of($queue), 10, 'ten small results are kept beside busy projects');
     advance(60);
 
-    for my $project ($root, keys %others) {
+    for my $project ($root, @others) {
         local $NgxQueues::Functions::root = $project;
 
         tend();

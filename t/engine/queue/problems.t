@@ -301,6 +301,14 @@ scenario 'a few jobs that always fail' => sub {
     $wait_after->(4);
     like(codes(), qr/^retries_failing/, 'five');
     unlike(first_message(), qr/secret/, 'the message has no reason');
+
+    for (add(25)) {
+        my $id = receive();
+
+        f('report_failure', $queue, 1, token(), 9000, '-', $id);
+    }
+
+    like(codes(), qr/^retries_failing/, 'later postponed jobs do not hide them');
 };
 
 scenario 'a blocked schedule' => sub {
@@ -332,6 +340,16 @@ scenario 'one bad job is minor' => sub {
     is(minor(), 'jobs_failing', 'three attempts of one job');
     fail_jobs(1);
     is(codes() . minor(), 'jobs_failing', 'a second job');
+};
+
+scenario 'one bad job that has gone' => sub {
+    succeed(1);
+    minutes(7);
+    add(1);
+    fail_next(0) for 1 .. 3;
+    update(ret => 60);
+    minutes(2);
+    is(counts($queue) . ' ' . minor(), '0 0 0 jobs_failing', 'stays minor');
 };
 
 scenario 'a backlog that drains at its rate limit is minor' => sub {

@@ -1,6 +1,9 @@
 """Tests that need the Python package's internals."""
 
+import builtins
+import copy
 import ctypes
+import functools
 import os
 import threading
 import time
@@ -126,6 +129,24 @@ class Package(unittest.TestCase):
             clock.monotonic = lambda: clock.sleep.call_count
             self.queue.result(self.queue.name, timeout_seconds=60)
         self.assertEqual(clock.monotonic(), 60)
+
+
+class Stacks(unittest.TestCase):
+    def test_a_deep_stack_keeps_both_ends(self):
+        nested = functools.reduce(lambda inner, _: [inner], range(99),
+                                  threading.Lock())
+        try:
+            copy.deepcopy(nested)
+        except TypeError as error:
+            stack = Outcome.raised(error).stack
+        self.assertRegex(stack, r"(?s)\Aat deepcopy \(copy\.py:.*\n\.\.\.\n"
+                                r".*\nat test_a_deep_stack")
+        self.assertLess(len(stack), 1_800)
+
+    @unittest.skipUnless(hasattr(builtins, "ExceptionGroup"), "needs 3.11")
+    def test_the_cause_of_a_group_is_its_first_error(self):
+        group = builtins.ExceptionGroup("tasks", [KeyError(), OSError()])
+        self.assertEqual(Outcome.raised(group).stack, "caused by KeyError")
 
 
 if __name__ == "__main__":

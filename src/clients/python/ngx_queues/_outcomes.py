@@ -1,12 +1,13 @@
 """How a handler's call ended, in a form that a child can send to its parent."""
 
+import builtins
 import dataclasses
 import pickle
 import re
 import traceback
 import types
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, cast
 
 from ._errors import PermanentError, Postpone, Retry
 from ._http import encode
@@ -18,6 +19,7 @@ MAX_CAUSES = 2
 # Their frames would be in every stack.
 CALLERS = {f"{__package__}.{name}" for name in (
     "_runner", "_serving", "_tasks", "django._attempts")}
+LIBRARY_PATH = re.compile(r"^.*/((site|dist)-packages|lib/python3[^/]*)/")
 # The server keeps 1,900 bytes of a reason and its stack, with its causes.
 MAX_STACK_CHARACTERS = 1_700
 
@@ -106,24 +108,37 @@ def _stack_of(error: BaseException) -> str:
     """It has no messages, because applications wrap an error to hide one."""
     chain = [error]
     while len(chain) <= MAX_CAUSES:
-        last = chain[-1]
-        cause = (last.__cause__ if last.__suppress_context__
-                 else last.__context__)
+        cause = _cause_of(chain[-1])
         if cause is None or isinstance(cause, HandlerTraceback):
             break
         chain.append(cause)
 
     lines = []
     for each in chain:
-        room = MAX_STACK_CHARACTERS // len(chain)
         if each is not error:
             lines.append(f"caused by {type(each).__name__}")
-        for module, file, function, line in reversed(_frames_of(each)):
-            file = re.sub(r"^.*[/\\](site|dist)-packages[/\\]", "", file)
-            frame = f"at {function} ({file}:{line})"
-            if module not in CALLERS and (room := room - len(frame) - 1) >= 0:
-                lines.append(frame)
+        lines += _stack_lines(each, MAX_STACK_CHARACTERS // len(chain))
     return "\n".join(lines)
+
+
+def _cause_of(error: BaseException) -> BaseException | None:
+    if isinstance(error, getattr(builtins, "BaseExceptionGroup", ())):
+        return cast(BaseException, getattr(error, "exceptions")[0])
+    return error.__cause__ if error.__suppress_context__ else error.__context__
+
+
+def _stack_lines(error: BaseException, room: int) -> list[str]:
+    """A long stack loses its middle: the outer frames are the application's."""
+    lines = [f"at {frame.f_code.co_name} "
+             f"({LIBRARY_PATH.sub('', frame.f_code.co_filename)}:{line})"
+             for frame, line in traceback.walk_tb(error.__traceback__)
+             if frame.f_globals.get("__name__") not in CALLERS][::-1]
+    size, count = len("\n".join(lines)), len(lines)
+    while size > room and len(lines) > 2:
+        size -= len(lines.pop(len(lines) // 2)) + 1
+    if len(lines) < count:
+        lines.insert((len(lines) + 1) // 2, "...")
+    return lines
 
 
 def _traceback_of(frames: list[Frame]) -> types.TracebackType | None:
