@@ -5,7 +5,6 @@
 use strict;
 use warnings;
 
-use List::Util qw/max min/;
 use Test::More;
 
 use NgxQueues::Process 'slurp';
@@ -26,9 +25,10 @@ sub row {
 is_deeply([$summary =~ /(\d+,\d+)/g],
           [map { (row($_))[0] =~ s/.*\(|\)//gr } 'Send 1', 'Send 10'], 'sends per second');
 
-my ($bulk, @single) = (row('All CPU ÷ BullMQ'))[1, 0, 2, 3, 4, 6];    # without the mean
+$benchmarks =~ s/.*^## The packages//ms;
 
-is_deeply([$summary =~ /([\d.]+) times/g], [$bulk, min(@single), max(@single)],
+is_deeply([$summary =~ /([\d.]+) times/g],
+          [map { (row($_))[0] } 'Ten concurrent senders', 'One sequential sender, concurrency 1'],
           'the Node.js package beside BullMQ');
 
 done_testing;

@@ -14,6 +14,7 @@ use NgxQueues::Process 'temp_dir';
 use NgxQueues::Queue;
 use NgxQueues::Schedules 'stopped_clock';
 use NgxQueues::Server;
+use NgxQueues::Wait;
 
 my $STACK = qq{at <b>"f\x{e4}"\\f\f (FRAME.js:1)\ncaused by X};
 my $REASON = "no\\f\f";
@@ -84,7 +85,7 @@ for my $case ([ standard => [], {} ], [ FIFO => [ kind => 'fifo' ], { groupId =>
     };
 }
 
-for my $case ([ 'a timeout', 2, 31 ], [ 'expiry', 9, 600 ]) {
+for my $case ([ 'a timeout', 2, 31 ], [ 'expiry', 9, 1201 ]) {
     my ($cause, $receives, $seconds) = @$case;
     my ($dead, $queue) = queues([], retentionSeconds => 1200);
 
@@ -94,9 +95,9 @@ for my $case ([ 'a timeout', 2, 31 ], [ 'expiry', 9, 600 ]) {
     my ($id) = $queue->send('x');
 
     report(visibility => {}, $queue->receive);
-    $queue->receive;
+    $queue->receive if $cause ne 'expiry';
     $clock->advance($seconds);
-    $queue->counts;
+    wait_for { $queue->counts eq '0 0 0' };
     is(job($dead, $id)->{stack}, $STACK, "a dead letter after $cause has the last stack");
     like(($dead->receive)[0]{attributes}{'ezgh.deadLetterReason'}, qr/\Q$REASON\E\z/, 'apart from its reason');
 }

@@ -190,7 +190,10 @@ subtest 'above 90% of maxmemory' => sub {
     f('queue_update', "q$queue", fr => $_) for 0, 3600;
 
     my @jobs = start_jobs($queue, 10);
-    my @others = map { "ngxq:{o/p$_}" } 1 .. 4;
+    my @others = map { "ngxq:{o/p$_}" } 1 .. 5;
+
+    $r->call(qw/CONFIG SET maxmemory 100mb/);
+    advance(1);
 
     for my $project (@others) {
         local $NgxQueues::Functions::root = $project;
