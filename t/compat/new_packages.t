@@ -14,6 +14,10 @@ plan skip_all => 'the release has no packages' if !release_at_least('0.6.0');
 
 local $ENV{NGX_QUEUES_MODULE} = release_module();
 
+# The release rejects these reports, and the scenarios see their repetition without the new field.
+
+local $NgxQueues::Relay::UNSEEN = !release_at_least('0.7.0') && qr/"stack":|"attempted":false[^}]*"reason":/;
+
 subtest $_, \&run_file, $_ for @SCENARIO_FILES, qw{t/packages/options.t t/packages/polls.t};
 
 done_testing;

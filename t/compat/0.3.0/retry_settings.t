@@ -64,9 +64,9 @@ for ([first_old => $old, $current], [first_current => $current, $old]) {
 
     is_deeply([delete @$newer{qw/retryPolicy state fairGroups maxInFlightPerGroup
                                  deadLettersOnExpiry rateLimit priorities
-                                 finishedRetentionSeconds/}],
+                                 finishedRetentionSeconds finishedBodies/}],
               [undef, 'active', JSON::PP::false, 0, JSON::PP::false, undef,
-               JSON::PP::false, 0],
+               JSON::PP::false, 0, JSON::PP::false],
               "$name: defaults");
     is_deeply($queues[1], $queues[0], 'the other version replays the response');
 }

@@ -19,6 +19,10 @@ use JSON::PP 'decode_json';
 
 use NgxQueues::Wait;
 
+# take() passes the requests whose body matches this, and waits for the next.
+
+our $UNSEEN;
+
 sub new {
     my ($class, $server) = @_;
 
@@ -48,8 +52,14 @@ sub take {
     $headers{ lc $1 } = $2 while $head =~ /^([\w-]+): (.*)\r$/mg;
     read $socket, my $body, $headers{'content-length'} // 0;
 
-    return { socket => $socket, path => $path, headers => \%headers,
-             body => $body, json => $body && decode_json($body) };
+    my $request = { socket => $socket, path => $path, headers => \%headers,
+                    body => $body, json => $body && decode_json($body) };
+
+    return $request if !$UNSEEN || $body !~ $UNSEEN;
+
+    $self->pass($request);
+
+    return $self->take($method);
 }
 
 sub pass {
