@@ -1129,7 +1129,9 @@ sub run_scenarios {
         }
 
         # Releases do not count the slots of groups, and show a record's duration as an attribute.
+        # They lack no_workers, which appears if a round takes a minute.
         for my $view (grep { ref eq 'HASH' } @pair) {
+            @$_ = grep { $_->{code} ne 'no_workers' } @$_ for $view->{problems} // ();
             delete $view->{counts}{approximateBytes} if $view->{counts} && $view->{maxInFlightPerGroup};
             delete $_->{attributes}{'ezgh.runMilliseconds'}
                 for grep { $_->{finishedAt} } $view, $path =~ /state=finished/ ? @{ $view->{messages} } : ();

@@ -22,7 +22,7 @@ my ($clock, $dir, $key) = (stopped_clock(1_901_149_199), temp_dir(), 'qk_test-wo
 
 chmod 0777, $dir;
 
-my $server = NgxQueues::Server->new(workers => 2, redis => { clock => $clock },
+my $server = NgxQueues::Server->new(workers => 2, redis => { clock => $clock, down_after => 86_400_000 },
     keys => [ sha256_hex($key) . ' worker queues.get,queues.messages.send,queues.messages.receive *' ],
     http => <<"END");
 queues_backlog_path $dir min_free=0;

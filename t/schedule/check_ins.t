@@ -17,7 +17,7 @@ my $clock = stopped_clock(1_901_149_199);
 my %permissions = (receiver => 'messages.receive', sender => 'messages.send', operator => 'redrive',
                    updater => 'messages.receive,queues.update');
 my %keys = map { $_ => "qk_test-$_-0123456789abcdefghijklmn" } keys %permissions;
-my $server = NgxQueues::Server->new(workers => 2, redis => { clock => $clock },
+my $server = NgxQueues::Server->new(workers => 2, redis => { clock => $clock, down_after => 86_400_000 },
     keys => [ map { sha256_hex($keys{$_}) . " $_ queues.$permissions{$_} *" } keys %keys ],
     server => 'location /v1/organizations/o/projects/p/queues/live/workers { queues_api live; }',
     http => <<'END');

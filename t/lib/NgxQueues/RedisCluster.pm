@@ -192,6 +192,9 @@ sub agree {
     wait_for {
         my @nodes = $self->running;
 
+        # A new primary accepts writes only after a few seconds.
+        $self->advance(1) if $self->{clock} && $self->{clock}{stopped_at};
+
         (all { $_->command(qw/CLUSTER INFO/) =~ /cluster_state:ok/ } @nodes)
         && 1 == uniq map { view($_) } @nodes
     } 60 or die "the cluster did not settle:\n",

@@ -6,6 +6,7 @@ import functools
 import multiprocessing
 import os
 import random
+import signal
 import threading
 import time
 import unittest
@@ -70,6 +71,12 @@ def hang(job):
             job.progress(50)
             until(lambda: "may end" in events())
         raise
+
+
+def miss_a_signal(job):
+    handler = signal.signal(signal.SIGUSR2,
+                            lambda number, _: signal.signal(number, handler))
+    hang(job)
 
 
 async def hang_async(job):
@@ -207,6 +214,14 @@ class Interruptions(WithQueue, unittest.TestCase):
         self.send(1)
         self.worker({"*": report_pid}, around=around, lifespan=lifespan).drain()
         self.assertEqual(events(), ["enters 1", "runs 1", "leaves"])
+
+    def test_a_missed_signal_is_repeated(self):
+        self.start(miss_a_signal, cleanup_seconds=600,
+                   visibility_timeout_seconds=1)
+        id = self.send()
+        until(lambda: "runs" in events())
+        self.queue.cancel(id)
+        until(lambda: "cancel" in events())
 
     def test_random_interruptions(self):
         pick = random.Random(os.environ["SEED"])

@@ -17,6 +17,7 @@ from . import _django, _logs, _sqlalchemy
 from ._handlers import Application, Job
 from ._outcomes import Outcome
 from ._runner import Runner
+from ._types import InterruptReason
 
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
@@ -115,12 +116,21 @@ def main(pipe: Connection, lifeline: Connection,
               contextlib.closing(Runner(application, uses_django)) as runner,
               contextlib.suppress(EOFError, ConnectionError)):
             if is_interruptible:
-                signal.signal(signal.SIGUSR2, lambda *_: runner.interrupt(
-                    lambda: pipe.recv() if pipe.poll() else None))
+                _accept_interruption(pipe, runner)
             _run_jobs(pipe, runner)
     except BaseException:
         traceback.print_exc()
         os._exit(1)  # the application's threads must not keep the child alive
+
+
+def _accept_interruption(pipe: Connection, runner: Runner) -> None:
+    once = threading.Lock()  # a repeated signal can interrupt its own handler
+
+    def take_reason() -> InterruptReason | None:
+        is_first = pipe.poll() and once.acquire(blocking=False)
+        return pipe.recv() if is_first else None
+
+    signal.signal(signal.SIGUSR2, lambda *_: runner.interrupt(take_reason))
 
 
 def _run_jobs(pipe: Connection, runner: Runner) -> None:

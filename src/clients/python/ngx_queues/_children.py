@@ -79,9 +79,14 @@ class Child:
         self._pipe.send(job)
 
     def interrupt(self, reason: InterruptReason) -> None:
-        assert self._process.pid
         with contextlib.suppress(OSError):  # read() finds that it has died
             self._pipe.send(reason)
+        self.repeat_interruption()
+
+    def repeat_interruption(self) -> None:
+        """Python can overlook a signal that interrupts no system call."""
+        assert self._process.pid
+        with contextlib.suppress(OSError):
             os.kill(self._process.pid, signal.SIGUSR2)
 
     def request_exit(self) -> None:

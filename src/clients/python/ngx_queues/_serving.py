@@ -101,6 +101,9 @@ class TaskExecutor:
     def interrupt(self, reason: InterruptReason) -> None:
         self._in_event_loop(self._cancel, reason)
 
+    def repeat_interruption(self) -> None:
+        """A task cannot overlook its cancellation."""
+
     def request_exit(self) -> None:
         self._events.append(Exit("ended"))
         self._worker._wake()

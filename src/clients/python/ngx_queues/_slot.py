@@ -15,6 +15,7 @@ REPLACE_SECONDS = 5
 # A child that cannot import the application would be replaced forever.
 MAX_FAILED_STARTS = 3
 MAX_START_BACKOFF_SECONDS = 30
+REPEAT_INTERRUPTION_SECONDS = 0.5
 # Each percentage and the outcome. Endless progress must not prevent a timeout.
 MAX_UNREAD_EVENTS = 102
 
@@ -44,6 +45,9 @@ class Executor(Protocol):
     def interrupt(self, reason: InterruptReason) -> None:
         """Lets the handler clean up."""
 
+    def repeat_interruption(self) -> None:
+        """Has no effect if the handler has got it."""
+
     def request_exit(self) -> None:
         """Only without a job. An Exit follows."""
 
@@ -72,6 +76,7 @@ class Slot:
         # Once this is set, the executor takes no job until it is replaced.
         self._close_at = math.inf
         self._interruption: InterruptReason | None = None
+        self._repeat_at = math.inf
         self._outcome_after_interruption = Outcome()
 
     def is_free(self) -> bool:
@@ -85,6 +90,10 @@ class Slot:
         if self._close_at < math.inf and self._loop.has_passed(self._close_at):
             self._catch_up()
             self.close()
+        while (self._repeat_at < math.inf
+               and self._loop.has_passed(self._repeat_at)):
+            self.executor.repeat_interruption()
+            self._repeat_at = time.monotonic() + REPEAT_INTERRUPTION_SECONDS
 
         while self.leases and not self._running:
             first = self.leases[0]
@@ -139,6 +148,7 @@ class Slot:
             self._interruption = reason
             if self._cleanup_seconds:
                 self.executor.interrupt(reason)
+                self._repeat_at = time.monotonic() + REPEAT_INTERRUPTION_SECONDS
 
     def retire(self) -> None:
         """Only without jobs."""
@@ -156,7 +166,7 @@ class Slot:
         self.is_open = False
         self._running = self._interruption = None
         self._outcome_after_interruption = Outcome()
-        self._close_at = math.inf
+        self._close_at = self._repeat_at = math.inf
         self._finished_jobs = 0
 
         if not (lease and lease.is_held and reason):
@@ -194,6 +204,7 @@ class Slot:
     def _end(self, lease: Lease, outcome: Outcome) -> None:
         if self._interruption:
             self._outcome_after_interruption = outcome
+            self._repeat_at = math.inf
             self.executor.request_exit()
             return
         self._running = None
