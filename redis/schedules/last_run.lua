@@ -2,6 +2,7 @@
 
 local LastRun = ...
 local Entry, Key = require('queue.entry'), require('queue.key')
+local Lib = require('lib.lib')
 local MessageId, Overrun = require('queue.message_id'), require('queue.overrun')
 local ScheduleList, ScheduleState = require('schedules.list'), require('schedules.state')
 local call, match = redis.call, string.match
@@ -41,13 +42,13 @@ end
 
 -- Returns the name and the last run of a schedule that has skipped a run at least so many
 -- seconds after that one, and still waits for it.
--- Cost: O(fields of the settings hash).
+-- Cost: O(size of the settings hash).
 function LastRun.find_blocked(queue, seconds)
-    for _, field in ipairs(call('HKEYS', queue.settings)) do
+    for field, value in pairs(Lib.by_name(call('HGETALL', queue.settings))) do
         local prefix, name = match(field, '^(.:)(.*)')
         local is_declared = prefix == ScheduleState.DECLARED
         local state = (is_declared or prefix == ScheduleState.STORED)
-                      and ScheduleState.parse(call('HGET', queue.settings, field))
+                      and ScheduleState.parse(value)
 
         if state and state.through - state.last_run >= seconds
             and LastRun.is_in_queue(queue, state)
