@@ -207,7 +207,7 @@ end
 
 -- What one call changes at a FIFO queue, to be written at its end: how many
 -- messages it has (n), are in batches (nb), and in flight one by one (nf); the
--- first moment that came to be (soon); whether to wake receivers (ready); which
+-- earliest new due time (soon); whether to wake receivers (ready); which
 -- ways messages went (lost).  h is what the hot hash has: s, cur, t, nb, nf.
 function Fifo.open_fifo(p, now, h)
     h = h or call('HMGET', p.hot, 's', 'cur', 't', 'nb', 'nf')
