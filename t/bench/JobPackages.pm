@@ -20,6 +20,9 @@ my %LOADS = (
     hundreds   => { title => '`sendMany` with `batchSize: 100`', batch => 10, batchSize => 100 },
     results    => { title => 'Kept results', results => 1 },
     uneven     => { title => 'Handlers of 1 to 40 ms', uneven => 1 },
+    eight      => { title => 'Ten concurrent senders, 8 nginx workers', setup => 'node-8' },
+    sizing     => { title => '500 per second, 1000 bytes, 8 nginx workers', setup => 'node-8',
+                    rate => 500, bytes => 1000, consumers => 40 },
     idle       => { title => '30 idle queues, per queue and minute', idleQueues => 30 },
 );
 
@@ -28,7 +31,8 @@ my %LOADS = (
 my %NODE = (
     title => 'Node.js', setup => 'node-1', peer => 'BullMQ',
     version => \&JobSetup::bullmq_version,
-    loads => [qw/single delay retry results bulk hundreds steady uneven sequential idle/],
+    loads => [qw/single eight delay retry results bulk hundreds steady steadydelay steadyretry
+                 sizing uneven sequential idle/],
     all => { single => 0.5, delay => 0.5, hundreds => 0.5, retry => 0.7 },
     requests => { single => 0.36, delay => 0.36, retry => 0.6, bulk => 0.21, hundreds => 0.13,
                   steady => 2.1, uneven => 1.25, idle => 13 },
@@ -44,7 +48,7 @@ my @tables;
 
 sub parts {
     return (packagenode => sub { compare(%NODE) }, packagememory => \&memory,
-            packagepython => sub { compare(%PYTHON) });
+            packagelatency => \&latency, packagepython => sub { compare(%PYTHON) });
 }
 
 sub summary {
@@ -103,20 +107,37 @@ sub memory {
     return;
 }
 
+# Here the producer and the worker share a process, and so a clock.
+
+sub latency {
+    my @setups = qw/node-1 bullmq/;
+    my %runs = Jobs::run_rounds('JobSetup', \@setups, rate => 100);
+    my @delays = map { median(map { $_->{delay} } @$_) } @runs{@setups};
+
+    push @tables, ['Latency at 100 jobs per second', ['', 'The Node.js package', 'BullMQ', 'Ratio'],
+        ['Median ms from send to handler',
+         map { sprintf '%.2f', $_ } @delays, $delays[0] / $delays[1]]];
+
+    return;
+}
+
 sub measure {
     my ($load, @setups) = @_;
 
     my $rounds = $load eq 'idle' ? \&idle_rounds : \&Jobs::run_rounds;
     my %runs = $rounds->('JobPackageSetup', \@setups, %{ workload($load) });
     my ($ours, $theirs) = @runs{@setups};
-    my %result = (requests => median(map { $_->{requests} } @$ours),
-                  micros => median(map { $_->{worker} } @$ours));
+    my (%cost, %ratio);
 
-    for my $figure (qw/worker redis all/) {
-        $result{$figure} = Compare::paired_ratio(sub { $_[0]{$figure} }, $ours, $theirs);
+    for my $figure (qw/worker nginx redis requests/) {
+        $cost{$figure} = median(map { $_->{$figure} } @$ours);
     }
 
-    return \%result;
+    for my $figure (qw/worker redis all/) {
+        $ratio{$figure} = Compare::paired_ratio(sub { $_[0]{$figure} }, $ours, $theirs);
+    }
+
+    return (\%cost, \%ratio);
 }
 
 sub compare {
@@ -127,17 +148,19 @@ sub compare {
     my @rows;
 
     for my $load (grep { /$pattern/ } @{ $package{loads} }) {
-        my $result = measure($load, $package{setup}, lc $peer);
+        my ($cost, $ratio) = measure($load, workload($load)->{setup} // $package{setup}, lc $peer);
         my $name = workload($load)->{title};
 
-        target_row("$title, all CPU ÷ $peer: $name", $result->{all}, $package{all}{$load});
-        target_row("$title, requests: $name", $result->{requests}, $package{requests}{$load});
-        push @rows, [$name, (map { sprintf '%.2f', $_ } @$result{qw/all worker redis/}),
-                     sprintf('%.0f', $result->{micros}), sprintf '%.2f', $result->{requests}];
+        target_row("$title, all CPU ÷ $peer: $name", $ratio->{all}, $package{all}{$load});
+        target_row("$title, requests: $name", $cost->{requests}, $package{requests}{$load});
+        push @rows, [$name, (map { sprintf '%.2f', $_ } @$ratio{qw/all worker redis/}),
+                     (map { sprintf '%.0f', $_ } @$cost{qw/worker nginx redis/}),
+                     sprintf '%.2f', $cost->{requests}];
     }
 
     push @tables, ["Per job, the $title package beside $peer " . $package{version}->(),
-        ['', (map { "$_ CPU ÷ $peer" } qw/All Worker Redis/), 'Worker µs', 'HTTP requests'], @rows];
+        ['', (map { "$_ CPU ÷ $peer" } qw/All Worker Redis/), (map { "$_ µs" } qw/Worker nginx Redis/),
+         'HTTP requests'], @rows];
 
     return;
 }
