@@ -167,8 +167,11 @@ subtest 'headers' => sub {
     my $head = $anyone->head($url);
 
     is("$head->{status} $head->{headers}{'content-length'} $head->{body}", '303 5 ', 'HEAD');
+    unlike($server->error_log, qr/dropped the Set-Cookie/, 'no warning so far');
     is((exchange('/jobs', headers => \%headers))[0]{headers}{'set-cookie'}, undef,
-       'Set-Cookie needs header=Cookie');
+       'Set-Cookie needs header=Cookie') for 1, 2;
+    is(scalar(() = $server->error_log =~ /\[warn\].*dropped the Set-Cookie.*header=Cookie/g), 1,
+       'one warning gives that fix');
     is((exchange('/jobs'))[0]{headers}{'content-type'}, undef, 'no type is invented');
 
     for my $status (204, 304) {

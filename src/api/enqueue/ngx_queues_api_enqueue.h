@@ -57,6 +57,7 @@ struct ngx_queues_api_enqueue_s {
     ngx_str_t                   type;
     ngx_http_complex_value_t   *body;           /* NULL: the message's id */
     ngx_queues_api_reply_conf_t  *reply;        /* NULL: no "reply=" */
+    ngx_flag_t                  cookie_logged;  /* by this worker */
 };
 
 

@@ -40,16 +40,46 @@ ngx_queues_api_reply_is_replaced(ngx_str_t *name)
 }
 
 
+static ngx_uint_t
+ngx_queues_api_reply_drops_cookies(ngx_queues_api_enqueue_t *conf,
+    ngx_log_t *log)
+{
+    ngx_log_t  plain;
+
+    static ngx_str_t  cookie = ngx_string("cookie");
+
+    if (ngx_queues_names_have(&conf->headers, &cookie)) {
+        return 0;
+    }
+
+    if (!conf->cookie_logged) {
+        conf->cookie_logged = 1;
+
+        /* the handler would add the request's URL, which can hold a token */
+
+        plain = *log;
+        plain.handler = NULL;
+
+        ngx_log_error(NGX_LOG_WARN, &plain, 0,
+                      "\"queues_enqueue %V\" dropped the Set-Cookie header of "
+                      "a reply, so sessions and CSRF checks fail; to pass "
+                      "cookies, add \"header=Cookie\", which stores them "
+                      "unencrypted", &conf->address.path);
+    }
+
+    return 1;
+}
+
+
 /* A reply URL can be passed to a victim, so its response must change nothing. */
 
 static ngx_uint_t
-ngx_queues_api_reply_omits(ngx_queues_api_enqueuing_t *ctx, ngx_str_t *name)
+ngx_queues_api_reply_omits(ngx_queues_api_enqueuing_t *ctx, ngx_str_t *name,
+    ngx_log_t *log)
 {
-    static ngx_str_t  cookie = ngx_string("cookie");
-
     if (ngx_queues_text_is_nocase(name, "set-cookie")) {
         return ctx->waiter->by_url
-               || !ngx_queues_names_have(&ctx->conf->headers, &cookie);
+               || ngx_queues_api_reply_drops_cookies(ctx->conf, log);
     }
 
     return ctx->waiter->by_url
@@ -123,7 +153,7 @@ ngx_queues_api_reply_send(ngx_queues_api_t *api, ngx_queues_base_reply_t *reply)
 
     while (ngx_queues_base_reply_next_header(&headers, &name, &value) == NGX_OK) {
 
-        if (!ngx_queues_api_reply_omits(api->data, &name)
+        if (!ngx_queues_api_reply_omits(api->data, &name, r->connection->log)
             && ngx_queues_api_reply_header(&r->headers_out, &name, &value)
                != NGX_OK)
         {
