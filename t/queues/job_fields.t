@@ -49,7 +49,8 @@ __DATA__
 --- error_code eval
 [400, 400, 201]
 --- response_body_like eval
-[(map { main::invalid(finishedBodies => $_) } 'true or false', 'finishedRetentionSeconds'),
+[(map { main::invalid(finishedBodies => $_) } 'true or false',
+      'a standard queue with finishedRetentionSeconds'),
  '"finishedBodies":true']
 
 === a stack is text, beside a reason

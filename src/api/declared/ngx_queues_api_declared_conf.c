@@ -372,7 +372,8 @@ ngx_queues_api_declared_groups(ngx_queues_api_declared_t *declared)
     if (declared->settings.finished_bodies == 1
         && declared->settings.finished_retention <= 0)
     {
-        return "\"finished_bodies=on\" needs \"finished_retention=\"";
+        return "\"finished_bodies=on\" needs a standard queue with "
+               "\"finished_retention=\"";
     }
 
     /* a stored limit would make Redis reject the update */
