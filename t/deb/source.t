@@ -56,7 +56,7 @@ my ($worker) = grep { $_->{text} =~ /^from ngx_queues/m } @$readme;
 
 is($root->run("set -e; cd ngx_queues; . run/env\n$worker->{text}"), 0,
    "the README's worker needs nothing else") or diag($root->out);
-like($root->out, qr/Welcome, user 8.*worker: welcome:/s, 'and queuectl shows its failure');
+like($root->out, qr/Welcome, user 9.*worker: welcome:/s, 'and queuectl shows its failure');
 
 if (my $target = $ENV{DISTRO_TARGET}) {
     is($root->run("cd ngx_queues && make $target", 3600), 0, "make $target");
