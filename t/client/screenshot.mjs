@@ -13,19 +13,21 @@ await browser.play("shop", async (t) => {
   const { queue } = await t.api("GET", "/queues/orders")
 
   for (const [view, options] of VIEWS) {
-    const page = await t.open({ viewport: { width: 1280, height: 1300 }, ...options })
+    const page = await t.open({ viewport: { width: 1280, height: 1700 }, ...options })
     await page.clock.setFixedTime(Number(now))
     await t.visit(page, `#/queues/${queue}`)
     await t.login(page)
     await page.getByText("The backlog is shrinking").waitFor()
     await page.getByText("For example:").waitFor()
     await page.getByRole("link", { name: "Open dead letters" }).waitFor()
-    await page.getByText("Showing 1–10.", { exact: true }).waitFor()
+    await page.getByText("Running (4)").click()
+    await page.getByText("Showing 1–4").waitFor()
+    await page.getByText("app-2:3890").waitFor()
     if (view === "light") {
       const chart = page.getByRole("slider", { name: "Backlog" })
       await chart.hover({ position: { x: (await chart.boundingBox()).width * 0.6, y: 60 } })
-      const { y, height } = await page.locator(".message").nth(2).boundingBox()
-      await page.screenshot({ path, clip: { x: 0, y: 0, width: page.viewportSize().width, height: y + height } })
+      const { y, height } = await page.locator(".workers").boundingBox()
+      await page.screenshot({ path, clip: { x: 0, y: 0, width: page.viewportSize().width, height: y + height + 8 } })
     }
     await t.check(page, view, "3h")
     await within(page, "Charts").getByText("7 days", { exact: true }).click()
