@@ -12,8 +12,9 @@ use Test::More;
 use NgxQueues::Client;
 use NgxQueues::Dns;
 use NgxQueues::Docs qw/blocks block/;
-use NgxQueues::Docs::Features 'inbox_conf';
+use NgxQueues::Docs::Features qw/inbox_conf @JOB_FEATURES/;
 use NgxQueues::Docs::Guides ();
+use NgxQueues::Docs::Jobs 'job_steps';
 use NgxQueues::Endpoint;
 use NgxQueues::Image qw/start result output compose_services/;
 use NgxQueues::Process qw/children spurt slurp/;
@@ -188,12 +189,14 @@ like($out, qr/"Hello, world".*"ok":true.*worker: welcome: .*mailbox full/s,
 unlike($out, qr/"error"/, 'all succeed');
 
 configure(block('docs/jobs/scheduling.md', qr/queues_schedule nightly/));
-unlike(in_shell($setup, commands("docs/$_.md")), qr/^\{"error"/m,
-       "no request of $_.md fails")
-    for qw{guides/queues guides/queen},
-        map { "jobs/$_" } qw/scheduling duplicates retries dead-letters tenants ordering/;
-unlike(in_shell($setup, grep { !/thumbnails/ } commands('docs/jobs/worker.md')),
-       qr/^\{"error"/m, 'no request of jobs/worker.md fails');
+unlike(in_shell($setup, commands('docs/guides/queen.md')), qr/^\{"error"/m,
+       'no request of queen.md fails');
+
+for my $page ('http', @JOB_FEATURES) {
+    my @commands = map { $_->{kind} eq 'sh' ? $_->{text} : () } job_steps($page, 'python');
+
+    unlike(in_shell(@commands), qr/^\{"error"/m, "no request of jobs/$page.md fails");
+}
 
 configure(inbox_conf());
 like(in_shell("curl -sS http://127.0.0.1:8000/webhooks -d 'an event'\n",

@@ -21,7 +21,7 @@ my %drain = (node => q{node -e 'import("./flow.mjs").then((flow) => flow.worker.
              python => "$PYTHON -c 'import flow; flow.worker.drain()'");
 
 spurt("$home/" . (split ' ', $_->{text})[1], $_->{text})
-    for grep { $_->{kind} =~ /^(?:js|python)\z/ } blocks('docs/jobs/ordering.md');
+    for grep { $_->{text} =~ /\A\S+ flow\./ } blocks('docs/jobs/ordering.md');
 mkdir "$home/node_modules";
 symlink "$NgxQueues::Process::top/src/clients/node", "$home/node_modules/ngx-queues";
 

@@ -41,6 +41,8 @@ my $output = script_ok('the commands work', $home,
 like($output, qr/^\Q$_->{text}\E/m, "line $_->{line} shows their output")
     for grep { $_->{kind} eq 'text' } @blocks;
 
+# Only the page of 0.6.0, which t/compat/package_pages.t follows, has notify.mjs.
+
 spurt("$home/shop/failure.mjs", <<'END');
 import { Queue, Worker } from "ngx-queues"
 import { notify } from "./notify.mjs"
@@ -54,7 +56,8 @@ END
 
 like(script_ok('the handler with retry settings runs', $home,
                join ' ', 'node shop/failure.mjs', $server->url, $server->key),
-     qr/notify: Error: status 404/, 'and reports its failure');
+     qr/notify: Error: status 404/, 'and reports its failure')
+    if -e "$home/shop/notify.mjs";
 
 script_ok('TypeScript accepts correct calls, and rejects the others', $home,
     "cd shop; cp $top/t/packages/node/types.cts .\n"

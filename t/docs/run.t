@@ -1,9 +1,10 @@
 #!/usr/bin/perl
 
-# "make run", and the commands of README.md and the guides against it: queues.md,
-# worker.md, retries.md, dead-letters.md, scheduling.md, keys.md, duplicates.md,
+# "make run", and the commands of README.md and the guides against it: http.md,
+# retries.md, dead-letters.md, scheduling.md, keys.md, duplicates.md,
 # tenants.md, ordering.md, webhooks.md, enqueue.md, providers.md, replies.md, gates.md,
-# results.md, pubsub.md, queen.md and quickstart.md. Only ports change.
+# results.md, pubsub.md, queen.md and quickstart.md. Only ports change, and the project
+# of the programs in Node.js.
 # t/docs/guides_sqs.t has the SQS guide.
 
 use strict;
@@ -83,6 +84,7 @@ like(($shell->run("cd /\n$first_queue"))[0]{out}, qr/"name":"first"/,
 
 $guides->follow_all(folder => "$dir/run/http.d",
                     master => 0 + slurp("$dir/run/nginx.pid"));
+$guides->job_features('js', 'node');
 
 my $metrics = $guides->client(8080, key => $key)->get('/metrics');
 

@@ -6,6 +6,13 @@
 //
 // Give the queue a retry policy and a dead-letter queue. Without them, a failed
 // job is retried immediately until it expires.
+//
+// Optional environment variables:
+//
+//	VISIBILITY        Seconds for which a crashed worker's job stays hidden (default: 30)
+//	SHUTDOWN_SECONDS  How long a job may continue after SIGTERM or SIGINT (default: 25)
+//	MAX_MESSAGES      Jobs per receive, up to 10 (default: 1)
+//	DONE              The file of finished ids, which the worker skips (default: done.txt)
 package main
 
 import (

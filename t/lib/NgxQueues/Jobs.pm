@@ -1,6 +1,6 @@
 package NgxQueues::Jobs;
 
-# The job queue of docs/guides/queues.md, and consumers that make the requests of
+# The job queue of docs/jobs/http.md, and consumers that make the requests of
 # t/bench/jobs.mjs: long polls that acknowledge the previous job.
 #
 #     my $server = job_server(workers => 8);

@@ -10,29 +10,33 @@ use Exporter 'import';
 
 use NgxQueues::Process 'slurp';
 
-our @EXPORT_OK = qw/shell_setup inbox_conf/;
+our @EXPORT_OK = qw/shell_setup inbox_conf @JOB_FEATURES/;
 
 my $top = $NgxQueues::Process::top;
+
+# These pages of docs/jobs have programs for both packages.
+
+our @JOB_FEATURES = qw/retries dead-letters scheduling keys results duplicates tenants ordering/;
 
 # NgxQueues::Docs::Guides follows these pages.
 
 my @followed = (
     'README.md', 'docs/quickstart.md',
-    (map { "docs/guides/$_.md" } qw/queues webhooks enqueue providers/),
-    map { "docs/jobs/$_.md" }
-        qw/worker retries dead-letters scheduling keys duplicates tenants ordering results/,
+    (map { "docs/guides/$_.md" } qw/webhooks enqueue providers/),
+    map { "docs/jobs/$_.md" } 'http', @JOB_FEATURES,
 );
 
 my @elsewhere = (
-    (map { ([$_, 'sh', qr/./, 't/docs/run.t'], [$_, 'json', qr/./, 't/docs/run.t']) }
-         @followed),
-    ['docs/jobs/worker.md', 'python', qr/./, 't/docs/run.t'],
+    (map { [$_, 'sh', qr/./, 't/docs/run.t'] } @followed),
+    (map { [$_, 'json', qr/./, 't/docs/run.t'] } grep { slurp("$top/$_") =~ /^```json/m } @followed),
+    (map { ["docs/jobs/$_.md", 'python', qr{\A# run/}, 't/docs/run.t'] } 'http', @JOB_FEATURES),
+    (map { ["docs/jobs/$_.md", 'js', qr{\A// run/}, 't/docs/run.t'] } @JOB_FEATURES),
     (map { ["docs/guides/$_.md", 'sh', qr/./, 't/docs/run.t'] } qw/replies gates/),
     ['docs/guides/customers.md', 'sh', qr/./, 't/docs/guides_customers.t'],
     (map { ['docs/guides/replay.md', $_, qr/./, 't/enqueue/providers_client.t'] }
          qw/sh nginx/),
     (map { ['docs/jobs/node.md', $_, qr/./, 't/docs/node.t'] } qw/sh js ts/),
-    (map { ['docs/jobs/ordering.md', $_, qr/./, 't/docs/flows.t'] } qw/js python/),
+    (map { ['docs/jobs/ordering.md', $_, qr/\A\S+ flow\./, 't/docs/flows.t'] } qw/js python/),
     (map { ['docs/jobs/django.md', $_, qr/./, 't/docs/django.t'] } qw/sh python/),
     (map { ['docs/jobs/python.md', $_, qr/./, 't/docs/python.t'] } qw/sh python/),
     ['docs/directives.md', 'nginx', qr/./, 't/docs/directives.t'],

@@ -16,7 +16,8 @@ use Test::More;
 
 use NgxQueues::Client;
 use NgxQueues::Docs qw/blocks block/;
-use NgxQueues::Docs::Features qw/shell_setup inbox_conf/;
+use NgxQueues::Docs::Features qw/shell_setup inbox_conf @JOB_FEATURES/;
+use NgxQueues::Docs::Jobs 'job_steps';
 use NgxQueues::Docs::Shape qw/shown fits/;
 use NgxQueues::Docs::Shell;
 use NgxQueues::Endpoint;
@@ -85,6 +86,8 @@ sub follow {
         } elsif ($block->{kind} eq 'text') {
             my $shown = join '.*', map { quotemeta } split /\n?…\n?/, $block->{text};
 
+            $shown = "\\A$shown\\z" if $block->{is_complete};
+
             like($result->{out}, qr/$shown/s, "$at: the output matches");
         }
     }
@@ -112,7 +115,7 @@ sub follow_all {
 
     spurt($env, slurp($env) =~ s/:8080\b/:$self->{ports}{8080}/r);
 
-    $self->follow(blocks('docs/quickstart.md'));
+    $self->follow(grep { $_->{text} !~ /^npm /m } blocks('docs/quickstart.md'));
     $self->after_quickstart(blocks('docs/guides/queen.md'));
     $self->$_ for qw/jobs readme pubsub webhooks enqueue stripe replies gates/;
 
@@ -158,50 +161,41 @@ END
 sub jobs {
     my ($self) = @_;
 
-    my @worker = blocks('docs/jobs/worker.md');
-    my ($short) = grep { $_->{text} =~ /worker\.py/ } @worker;
+    my @responses = $self->follow(job_steps('http', 'python'));
 
-    $short->{text} .= await_worker('thumbnails', 1);
-
-    spurt($self->dir . '/run/worker.py', block('docs/jobs/worker.md', qr/^import /));
-    $self->configure(block('docs/jobs/scheduling.md', qr/queues_schedule nightly/));
-
-    my @responses = map { $self->after_quickstart(@$_) }
-        [blocks('docs/guides/queues.md')], \@worker,
-        map { [blocks("docs/jobs/$_.md")] }
-            qw/retries dead-letters scheduling duplicates tenants ordering/;
-    my @messages = map { @{ $_->{messages} // [] } } @responses;
-
-    $self->after_quickstart(blocks("docs/jobs/$_.md")) for qw/keys results/;
-
-    my $receive_counts = sub {
-        join ' ', map { $_->{receiveCount} } grep { ($_->{body} // '') eq $_[0] } @messages;
-    };
-    my $bodies = sub { join ' ', map { $_->{body} } @{ $_[0]{messages} } };
-    my @duplicates = grep { $messages[$_]{duplicate} } 0 .. $#messages;
-
-    is_deeply([map { $bodies->($_) } grep { $_->{ackResults} && $_->{ackResults}[0]{ok} }
-                                     @responses],
-              [qw/second stock/], 'an ack in a receive returns the next job');
-    is_deeply([map { $bodies->($_) } grep { grep { $_->{deliverAt} } @{ $_->{messages} // [] } }
-                                     @responses],
-              ['{"remind": 1} {"remind": 2}', '{"remind": 2}'],
-              'two jobs are scheduled, and the first is cancelled');
-    is(join(' ', map { $_->{name} } map { @{ $_->{schedules} // [] } }
-                 map { @{ $_->{queues} // [$_] } } @responses),
-       'morning refresh nightly hourly', 'four jobs repeat');
-    is(scalar(@duplicates), 2, 'the key and the id each find a duplicate');
-    is($messages[$_]{messageId}, $messages[$_ - 1]{messageId}, "with the first send's id")
-        for @duplicates;
-    is(join(' ', map { $_->{due} // () } @responses), '1', 'one retry is run now');
-    is($receive_counts->('charge 2'), '1 1 2 3', 'the job gets three attempts');
-    is($receive_counts->('invoice 7'), '1 1 0', 'a redriven job has new attempts');
-    is($receive_counts->('encode 1'), '1 2 1',
-       'a stall uses an attempt, and the release at shutdown does not');
+    is(join(' ', map { $_->{receiveCount} } grep { ($_->{body} // '') eq 'encode 1' }
+                 map { @{ $_->{messages} // [] } } @responses),
+       '1 2 1', 'a stall uses an attempt, and the release at shutdown does not');
     is(join(' ', map { $_->{error} // () } map { @{ $_->{results} // [] } } @responses),
        'receipt_handle_stale', 'only the stalled worker loses its job');
-    is(scalar(grep { $_->{messages} && !@{ $_->{messages} } } @responses), 4,
-       'the pause, both limits and the FIFO group each leave a receive empty');
+
+    $self->job_features('python', 'shop');
+
+    return;
+}
+
+# Both languages use the same queue names, so each needs its own project.
+
+sub job_features {
+    my ($self, $language, $project) = @_;
+
+    my $file = $self->dir . '/run/env';
+    my $env = slurp($file);
+
+    spurt($file, $env =~ s{/shop\b}{/$project}gr);
+    $self->configure(block('docs/jobs/scheduling.md', qr/queues_schedule nightly/)
+                     =~ s{/shop\b}{/$project}gr);
+
+    subtest "the job pages in $language" => sub {
+        my %responses = map { $_ => [$self->follow(job_steps($_, $language))] } @JOB_FEATURES;
+        my ($sent, $repeated) = map { $_->{messages}[0] } @{ $responses{duplicates} }[-2, -1];
+
+        is($repeated->{messageId}, $sent->{messageId}, 'a repeated send gets the first id');
+        is(join(' ', map { $_->{state} // () } @{ $responses{tenants} }), 'paused active',
+           'a queue is paused and resumed');
+    };
+
+    spurt($file, $env);
 
     return;
 }
