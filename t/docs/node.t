@@ -41,8 +41,6 @@ my $output = script_ok('the commands work', $home,
 like($output, qr/^\Q$_->{text}\E/m, "line $_->{line} shows their output")
     for grep { $_->{kind} eq 'text' } @blocks;
 
-# Only the page of 0.6.0, which t/compat/package_pages.t follows, has notify.mjs.
-
 spurt("$home/shop/failure.mjs", <<'END');
 import { Queue, Worker } from "ngx-queues"
 import { notify } from "./notify.mjs"
@@ -56,8 +54,7 @@ END
 
 like(script_ok('the handler with retry settings runs', $home,
                join ' ', 'node shop/failure.mjs', $server->url, $server->key),
-     qr/notify: Error: status 404/, 'and reports its failure')
-    if -e "$home/shop/notify.mjs";
+     qr/notify: Error: status 404/, 'and reports its failure');
 
 script_ok('TypeScript accepts correct calls, and rejects the others', $home,
     "cd shop; cp $top/t/packages/node/types.cts .\n"

@@ -32,11 +32,7 @@ symlink "$NgxQueues::Process::top/src", "$home/src";
 spurt("$home/run/key", $server->key);
 spurt("$home/run/env", shell_setup() =~ s{http://127\.0\.0\.1:8080}{$server->url}er);
 
-# Only the page of 0.6.0, which t/compat/package_pages.t follows, has notify.py.
-
-my $has_notify = $script =~ /^# notify\.py$/m;
-
-$script .= <<'END' if $has_notify;
+my $output = script_ok('the commands work', $home, $script . <<'END');
 python3 - "$QUEUES_URL/gone" <<'PYTHON' || :
 import sys, jobs, notify
 jobs.emails.send("notify", {"url": sys.argv[1]})
@@ -44,12 +40,9 @@ jobs.worker.drain()
 PYTHON
 END
 
-my $output = script_ok('the commands work', $home, $script);
-
 like($output, qr/^\Q$_->{text}\E/m, "line $_->{line} shows their output")
     for grep { $_->{kind} eq 'text' } @blocks;
-like($output, qr/PermanentError: the address no longer exists/, 'the failing handler runs')
-    if $has_notify;
+like($output, qr/PermanentError: the address no longer exists/, 'the failing handler runs');
 
 script_ok('mypy accepts correct calls, and rejects the others', $home,
     "cd shop; cp $NgxQueues::Process::top/t/packages/python/typed.py .\n"

@@ -88,7 +88,7 @@ $guides->job_features('js', 'node');
 
 my $metrics = $guides->client(8080, key => $key)->get('/metrics');
 
-like($metrics->{body}, qr/^queues_queue_failed_attempts_total\{.*queue="charges".* 3$/m,
+like($metrics->{body}, qr/^queues_queue_failed_attempts_total\{.*shop.*queue="charges".* 3$/m,
      "it serves the metrics, which count the guide's failures");
 is($guides->client(8080)->get('/metrics')->{status}, 401, 'they need the API key');
 like(slurp("$dir/out"), qr{Metrics +http://127\.0\.0\.1:\d+/metrics\b}, 'their URL is printed');

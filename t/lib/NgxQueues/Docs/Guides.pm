@@ -115,6 +115,8 @@ sub follow_all {
 
     spurt($env, slurp($env) =~ s/:8080\b/:$self->{ports}{8080}/r);
 
+    # job_features() runs the setup of the packages.
+
     $self->follow(grep { $_->{text} !~ /^npm /m } blocks('docs/quickstart.md'));
     $self->after_quickstart(blocks('docs/guides/queen.md'));
     $self->$_ for qw/jobs readme pubsub webhooks enqueue stripe replies gates/;
@@ -188,11 +190,11 @@ sub job_features {
 
     subtest "the job pages in $language" => sub {
         my %responses = map { $_ => [$self->follow(job_steps($_, $language))] } @JOB_FEATURES;
-        my ($sent, $repeated) = map { $_->{messages}[0] } @{ $responses{duplicates} }[-2, -1];
+        my ($by_id, undef, $sent, $repeated) = map { $_->{messages}[0] } @{ $responses{duplicates} };
+        my ($stored) = $self->{shell}->run(". run/env\nqueuectl messages search indexing --ids");
 
-        is($repeated->{messageId}, $sent->{messageId}, 'a repeated send gets the first id');
-        is(join(' ', map { $_->{state} // () } @{ $responses{tenants} }), 'paused active',
-           'a queue is paused and resumed');
+        like($stored->{out}, qr/^\Q$by_id->{messageId}\E$/m, 'a duplicate gets the first id');
+        is($repeated->{messageId}, $sent->{messageId}, 'and so does a repeated send');
     };
 
     spurt($file, $env);

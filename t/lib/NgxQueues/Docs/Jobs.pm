@@ -56,16 +56,21 @@ my %CHECKS = (
 eventually stored digests 'all(.attributes["ezgh.schedule"] != "morning")'
 queue digests '.totals.failedAttempts == 0 and [.schedules[].name] == ["morning", "refresh"]'
 END
-        'PATCH' => q{queue digests '.schedules | length == 0'},
+        'PATCH' => q{queue digests '[.schedules[].name] == ["weekly"]'},
         'view=schedules' => q{queue reports '[.schedules[].name] == ["nightly", "hourly"]'},
         'node run/later' => q{stored reminders "map($hours) == [1, 24]"},
     },
-    keys => { 'ifExists' => q{stored renewals "map($hours) == [45 * 24]"} },
+    keys => {
+        'ifExists' => q{stored renewals "map($hours) == [45 * 24]"},
+        'messages/delete' => q{stored renewals '. == []'},
+    },
     duplicates => {
-        'Idempotency-Key' => <<'END',
-api "$P/queues/indexing/messages" -H 'Idempotency-Key: send-2' -d '{"body": "{}"}'
-stored indexing 'map(.body | fromjson) == [{product: 7}, {}]'
-END
+        'node run/indexing' => q{stored indexing 'map(.body | fromjson) == [{product: 7}]'},
+        'Idempotency-Key' => q{stored refunds 'length == 1'},
+    },
+    tenants => {
+        '/pause' => q{queuectl send syncs waiting; received syncs '. == []'},
+        '/resume' => q{received syncs 'map(.body) == ["waiting"]'},
     },
     ordering => { 'node run/payments' => q{received payments '. == []'} },
 );
@@ -78,10 +83,12 @@ sub job_steps {
 
     my %checks = %{ $CHECKS{$name} // {} };
     my @blocks = blocks("docs/jobs/$name.md");
-    my ($setup) = grep { $_->{text} =~ /PYTHONPATH/ } blocks('docs/quickstart.md');
-    my @steps = { %$setup, text => $FUNCTIONS };
+    my @setup = grep { $_->{text} =~ m{^\. run/env} } blocks('docs/quickstart.md');
+    my @steps = { %{ $setup[0] }, text => $FUNCTIONS };
 
-    unshift @blocks, $setup if $blocks[0]{text} ne $setup->{text};
+    # A page without its own setup links to the quickstart's.
+
+    unshift @blocks, $setup[$name eq 'http' ? 0 : 1] if $blocks[0]{text} !~ m{run/env|^npm }m;
 
     for my $block (@blocks) {
         my ($kind, $text) = @$block{qw/kind text/};
@@ -90,13 +97,13 @@ sub job_steps {
             push @steps, { %$block, kind => 'sh', text => "cat > $1 <<'END'\n${text}END\n" };
 
         } elsif ($kind eq 'sh') {
-            $text .= delete($checks{$_}) . "\n" for grep { index($text, $_) >= 0 } keys %checks;
+            $text .= delete($checks{$_}) . "\n" for grep { index($text, $_) >= 0 } sort keys %checks;
             push @steps, { %$block, text => commands_for($language, $text) };
 
         } else {
-            my $is_complete = $kind eq 'text' && $block->{after}{text} =~ /# or: .*\.py$/m;
+            my $ran_in_foreground = $kind eq 'text' && $block->{after}{text} =~ /# or: .*\.py$/m;
 
-            push @steps, { %$block, is_complete => $is_complete };
+            push @steps, { %$block, is_complete => $ran_in_foreground };
         }
     }
 
@@ -111,10 +118,9 @@ sub commands_for {
     # Unlike a reader, the next command could be faster than the worker's exit.
 
     $text =~ s/^kill \$!\K$/; wait \$! || :/m;
-    $text =~ s{^(?=npm install)}{[ -e run/node_modules ] || npm_config_offline=true }m;
 
-    return $text if $language eq 'js';
-    return $text =~ s/^.*# for Node\.js\n//mr =~ s/^node .*# or: //mgr;
+    return $text =~ s/^.*# or: //mgr if $language eq 'python';
+    return $text =~ s{^(?=npm install)}{[ -e run/node_modules ] || npm_config_offline=true }mr;
 }
 
 1;
