@@ -11,7 +11,11 @@ const ngx_uint_t  ngx_queues_check_log_levels[] = {
 };
 
 
-/* t/redis/findings.t compares this table with the docs and the alert rules */
+/*
+ * "make docs" writes this table to docs/metrics.md, where the comment above a
+ * row takes the place of a finding's evidence.  t/redis/findings.t compares it
+ * with the alert rules.
+ */
 
 const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
 
@@ -26,6 +30,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "restore the missing replicas and sentinels, or the network between "
         "them" },
 
+    /* Redis denies or lacks some commands. */
     [NGX_QUEUES_CHECK_MISSING_COMMANDS] = {
         ngx_string("missing_commands"), NGX_QUEUES_LEVEL_ERROR,
         "requests or new connections that need these commands fail",
@@ -58,12 +63,14 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "search the nginx error log for \"data loss\", and have the producers "
         "resend; this finding expires 1 hour after the last report" },
 
+    /* Some queues in nginx.conf cannot be created or updated. */
     [NGX_QUEUES_CHECK_DECLARATION_FAILING] = {
         ngx_string("declaration_failing"), NGX_QUEUES_LEVEL_ERROR,
         "their messages may be rejected, or accepted but not delivered",
         "search the nginx error log for \"cannot apply\", which names each "
         "queue and its fix" },
 
+    /* This node cannot use its backlog directory. */
     [NGX_QUEUES_CHECK_BACKLOG_PATH] = {
         ngx_string("backlog_path"), NGX_QUEUES_LEVEL_ERROR,
         "new messages may stay in Redis, and messages in files may be delayed",
@@ -78,6 +85,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "mount one directory at \"queues_backlog_path\" on every node; if one "
         "of them already has message files, use that one" },
 
+    /* The backlog directory lacks another node's writes. */
     [NGX_QUEUES_CHECK_BACKLOG_UNSHARED] = {
         ngx_string("backlog_unshared"), NGX_QUEUES_LEVEL_ERROR,
         "the nodes do not share the directory, or it is a copy; receives that "
@@ -95,6 +103,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "only this deployment uses it, and Redis has the right data, run "
         "\"queuectl backlog adopt\"" },
 
+    /* Backlog files are missing or damaged. */
     [NGX_QUEUES_CHECK_BACKLOG_LOSS] = {
         ngx_string("backlog_loss"), NGX_QUEUES_LEVEL_ERROR,
         "messages without their files are dead-lettered as \"body_lost\", or "
@@ -124,18 +133,21 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "for separate sites on one Redis, add \"queues_redis_accept "
         "secret_mismatch;\"" },
 
+    /* A project's backlog files have reached their size limit. */
     [NGX_QUEUES_CHECK_BACKLOG_FULL] = {
         ngx_string("backlog_full"), NGX_QUEUES_LEVEL_WARN,
         "its new messages stay in Redis",
         "raise \"max_size=\" of \"queues_backlog\", or drain the project's "
         "queues and dead-letter queues, which frees space after \"keep=\"" },
 
+    /* The backlog directory has folders that Redis does not know. */
     [NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN] = {
         ngx_string("backlog_forgotten"), NGX_QUEUES_LEVEL_WARN,
         "forgotten files take up space and keep old message contents",
         "make sure that Redis has the right data, and run \"queuectl backlog "
         "check --remove\"" },
 
+    /* A schedule has a declared one's name, or an unknown time zone. */
     [NGX_QUEUES_CHECK_SCHEDULE_IGNORED] = {
         ngx_string("schedule_ignored"), NGX_QUEUES_LEVEL_WARN,
         "this node does not send the runs of that schedule from the API",
@@ -143,6 +155,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "missing time zone, install or update tzdata and reload nginx; this "
         "finding expires after 30 seconds" },
 
+    /* Redis has no append-only file (AOF). */
     [NGX_QUEUES_CHECK_NO_AOF] = {
         ngx_string("no_aof"), NGX_QUEUES_LEVEL_WARN,
         "a Redis crash loses all messages since the last snapshot",
@@ -151,6 +164,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "a managed service without an AOF, use replicas with "
         "\"queues_redis_replicas\", and add \"queues_redis_accept no_aof;\"" },
 
+    /* Redis has no memory limit. */
     [NGX_QUEUES_CHECK_NO_MAXMEMORY] = {
         ngx_string("no_maxmemory"), NGX_QUEUES_LEVEL_WARN,
         "a backlog can exhaust the machine's memory, and large writes are "
@@ -158,6 +172,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "run \"CONFIG SET maxmemory SIZE\" with about half of the RAM, then "
         "\"CONFIG REWRITE\"" },
 
+    /* Redis is close to its memory limit. */
     [NGX_QUEUES_CHECK_MEMORY_HIGH] = {
         ngx_string("memory_high"), NGX_QUEUES_LEVEL_WARN,
         "a full Redis rejects the sends of all its projects",
@@ -179,6 +194,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "memory=SIZE\", in total at most a quarter of maxmemory; keep a cache "
         "out of the queues' database (\"queues_redis_database\")" },
 
+    /* Redis has evicted keys. */
     [NGX_QUEUES_CHECK_EVICTED_KEYS] = {
         ngx_string("evicted_keys"), NGX_QUEUES_LEVEL_WARN,
         "messages may have been lost or duplicated",
@@ -215,6 +231,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "NAME\" on each sentinel, or \"CLUSTER FORGET ID\" on each cluster "
         "node; if fencing is off, then reload nginx" },
 
+    /* A replica lags behind. */
     [NGX_QUEUES_CHECK_REPLICA_LAG] = {
         ngx_string("replica_lag"), NGX_QUEUES_LEVEL_WARN,
         "a failover to it loses messages, and sends that wait for it get "
@@ -229,6 +246,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "allow the command in the ACL, or list every sentinel in "
         "queues_redis, and reload nginx" },
 
+    /* Too few sentinels are available. */
     [NGX_QUEUES_CHECK_FEW_SENTINELS] = {
         ngx_string("few_sentinels"), NGX_QUEUES_LEVEL_WARN,
         "a failover may be impossible, and a reload or the loss of a replica "
@@ -244,6 +262,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "list every sentinel in queues_redis, or run SENTINEL RESET if the "
         "others were removed" },
 
+    /* This node cannot follow Redis's host name in DNS. */
     [NGX_QUEUES_CHECK_FIXED_ADDRESS] = {
         ngx_string("fixed_address"), NGX_QUEUES_LEVEL_WARN,
         "if Redis moves to another address, requests get 503 until nginx is "
@@ -251,6 +270,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "use a name that is in DNS and not in /etc/hosts; if the address never "
         "changes, add \"queues_redis_accept fixed_address;\"" },
 
+    /* Redis's host name no longer has the address that is in use. */
     [NGX_QUEUES_CHECK_MOVED_ADDRESS] = {
         ngx_string("moved_address"), NGX_QUEUES_LEVEL_WARN,
         "after a failover, the old server confirms sends that the new one "
@@ -272,6 +292,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "use \"queues_redis_trusted_certificate\"; if the provider publishes "
         "no certificate, add \"queues_redis_accept tls_unverified;\"" },
 
+    /* The clocks of nginx and Redis differ. */
     [NGX_QUEUES_CHECK_CLOCK] = {
         ngx_string("clock"), NGX_QUEUES_LEVEL_WARN,
         "messages can expire early or stay delayed, and endpoints can "
@@ -304,11 +325,13 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "project with \"queues_project_limit\", and add "
         "\"queues_redis_accept no_function_info;\"" },
 
+    /* `MEMORY USAGE` is unavailable. */
     [NGX_QUEUES_CHECK_NO_MEMORY_USAGE] = {
         ngx_string("no_memory_usage"), NGX_QUEUES_LEVEL_WARN,
         "projects can grow far beyond the memory of \"queues_project_limit\"",
         "run \"ACL SETUSER USER +memory|usage\" on every Redis server" },
 
+    /* Redis denies the commands for wake-up notifications. */
     [NGX_QUEUES_CHECK_NO_NOTIFICATIONS] = {
         ngx_string("no_notifications"), NGX_QUEUES_LEVEL_WARN,
         "long polls and push deliveries see new messages late",
@@ -328,6 +351,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "find it with \"queuectl queues list\", and drain it or raise its "
         "limit; if that is intended, add \"queues_redis_accept queue_full;\"" },
 
+    /* The nodes' configurations differ. */
     [NGX_QUEUES_CHECK_CONFIG_MISMATCH] = {
         ngx_string("config_mismatch"), NGX_QUEUES_LEVEL_NOTE,
         "the outcome of a request can depend on the node that handles it",
@@ -335,6 +359,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "if the difference is intended, add \"queues_redis_accept "
         "config_mismatch;\"" },
 
+    /* Redis has a `volatile-` eviction policy, as for a cache. */
     [NGX_QUEUES_CHECK_SHARED_CACHE] = {
         ngx_string("shared_cache"), NGX_QUEUES_LEVEL_NOTE,
         "messages are not evicted, and growing queues displace cached keys",
@@ -343,6 +368,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "cluster also FLUSHDB; if no cached key may be evicted for a message, "
         "give the queues their own Redis" },
 
+    /* Sends wait for only some of the replicas. */
     [NGX_QUEUES_CHECK_PARTIAL_WAIT] = {
         ngx_string("partial_wait"), NGX_QUEUES_LEVEL_NOTE,
         "a replica that is isolated with the primary can confirm sends that "
@@ -356,6 +382,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "set it to 0 and use \"queues_redis_replicas\", which stops only "
         "sends" },
 
+    /* The quorum is less than a majority of the sentinels. */
     [NGX_QUEUES_CHECK_LOW_QUORUM] = {
         ngx_string("low_quorum"), NGX_QUEUES_LEVEL_NOTE,
         "a healthy primary is fenced while that many sentinels and a replica "

@@ -97,7 +97,7 @@ typedef ngx_queues_api_label_t  ngx_queues_api_names_t[2];
 #pragma GCC visibility push(hidden)
 
 
-/* one place for what they are called and mean: docs/monitoring.md has them */
+/* their names, types and help texts */
 extern const ngx_queues_api_family_t
     ngx_queues_api_families[NGX_QUEUES_API_NFAMILIES];
 
