@@ -23,7 +23,7 @@ groups:
           severity: '{{ if or $labels.minor (eq $labels.code "deliveries_failing") }}warning{{ else }}critical{{ end }}'
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}{{ $labels.gate }}: {{ $labels.code }}"
-          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
 
       # A pause or a backlog alerts only while messages wait.
       - alert: QueuesNeedsAttention
@@ -38,7 +38,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}{{ $labels.gate }}: {{ $labels.code }}"
-          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
 
       # The next two problems last for days, so they alert only after new messages.
       # If the metrics show no queue with new ones, the alert names the project.
@@ -52,7 +52,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }}{{ with $labels.queue }} {{ . }}{{ end }}: new dead letters"
-          description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them."
+          description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them. See docs/troubleshooting.md#dead-letters."
 
       - alert: QueuesMessagesExpired
         expr: >
@@ -64,6 +64,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }}{{ with $labels.queue }} {{ . }}{{ end }}: messages expired before they were acknowledged"
+          description: "The messages were deleted. Raise the retention, and see docs/troubleshooting.md#growing-backlog."
 
       # The next two are for inboxes and subscriptions that the metrics omit.
       - alert: QueuesSignaturesRejected
@@ -75,7 +76,7 @@ groups:
           severity: warning
         annotations:
           summary: "Webhooks are rejected for their signature ({{ $labels.reason }})"
-          description: "If the provider sent them, check the secret file and the clock. Some providers do not retry."
+          description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/troubleshooting.md#401-responses-to-webhooks."
 
       - alert: QueuesMessagesDropped
         expr: >
@@ -85,7 +86,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }}: messages were dropped after too many deliveries"
-          description: "A subscription needs a dead-letter topic that has a subscription."
+          description: "A subscription needs a dead-letter topic that has a subscription. See docs/troubleshooting.md#dead-letters."
 
   - name: queues-archives
     rules:
@@ -97,7 +98,7 @@ groups:
           severity: warning
         annotations:
           summary: "Requests were stored without a copy in their archive ({{ $labels.outcome }})"
-          description: "They cannot be replayed. The error log names the archive and the cause."
+          description: "They cannot be replayed. The error log names the archive and the cause. See docs/guides/replay.md."
 
   - name: queues-nodes
     rules:
@@ -108,6 +109,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
+          description: "Check that nginx runs, and that Prometheus has a valid key. See docs/troubleshooting.md#503-responses."
 
       - alert: QueuesRedisDown
         expr: queues_redis_up == 0
@@ -116,7 +118,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot reach Redis"
-          description: "Clients get 503. Check the nginx error log, the Redis log and INFO."
+          description: "Clients get 503. Check the nginx error log, the Redis log and INFO. See docs/troubleshooting.md#503-responses."
 
       - alert: QueuesRedisLinkDown
         expr: queues_redis_links < on (job, instance) group_left queues_workers
@@ -125,7 +127,7 @@ groups:
           severity: warning
         annotations:
           summary: "Workers of {{ $labels.instance }} lack a connection to Redis ({{ $labels.kind }})"
-          description: "Without the commands or sends connection, requests get 503. Without the hints connection, long polls see new messages late."
+          description: "Without the commands or sends connection, requests get 503. Without the hints connection, long polls see new messages late. See docs/troubleshooting.md#503-responses."
 
       - alert: QueuesRedisShardDown
         expr: queues_redis_shard_links{kind="commands"} == 0 and on (job, instance) queues_redis_up == 1
@@ -134,7 +136,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot reach Redis shard {{ $labels.shard }}"
-          description: "The projects on this shard get 503."
+          description: "The projects on this shard get 503. See docs/troubleshooting.md#503-responses."
 
       - alert: QueuesDeclarationFailing
         expr: queues_declarations_failing > 0
@@ -143,7 +145,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot apply a queues_queue directive"
-          description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'."
+          description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/troubleshooting.md#accepted-but-undelivered-webhooks."
 
       - alert: QueuesBacklogPathFailing
         expr: queues_redis_risk{check="backlog_path"} == 1
@@ -152,7 +154,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot use its backlog directory"
-          description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause."
+          description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause. See docs/operate/backlog.md#check-the-directory."
 
       - alert: QueuesBacklogUnshared
         expr: queues_redis_risk{check="backlog_unshared"} == 1
@@ -161,7 +163,7 @@ groups:
           severity: critical
         annotations:
           summary: "The backlog directory of {{ $labels.instance }} lacks another node's writes"
-          description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix."
+          description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix. See docs/operate/backlog.md#check-the-directory."
 
       - alert: QueuesBacklogNeedsAttention
         expr: queues_redis_risk{check=~"backlog_foreign|backlog_loss|backlog_full|backlog_forgotten"} == 1
@@ -170,7 +172,7 @@ groups:
           severity: warning
         annotations:
           summary: "The backlog directory of {{ $labels.instance }} fails the check {{ $labels.check }}"
-          description: "Files are missing or are not removed, or a project is at max_size. Run 'queuectl doctor' for the fix."
+          description: "Files are missing or are not removed, or a project is at max_size. Run 'queuectl doctor' for the fix. See docs/operate/backlog.md#check-the-directory."
 
       # At the reserve, which is at most 65,536 inodes, QueuesBacklogPathFailing fires.
       - alert: QueuesBacklogInodesRunOut
@@ -180,7 +182,7 @@ groups:
           severity: warning
         annotations:
           summary: "The backlog directory of {{ $labels.instance }} will run out of inodes within 6 hours"
-          description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis."
+          description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis. See docs/operate/backlog.md#check-the-directory."
 
       - alert: QueuesBacklogBodyLost
         expr: increase(queues_backlog_errors_total{reason="lost"}[15m]) > 0
@@ -188,7 +190,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} found a message whose content is missing or damaged"
-          description: "Search the nginx error log for 'body_lost', and restore the files from a backup."
+          description: "Search the nginx error log for 'body_lost', and restore the files from a backup. See docs/operate/backlog.md#check-the-directory."
 
       - alert: QueuesScheduleFailing
         expr: increase(queues_schedule_runs_total{outcome=~"failed|missed"}[15m]) > 0
@@ -196,7 +198,7 @@ groups:
           severity: warning
         annotations:
           summary: "A scheduled run on {{ $labels.instance }} has the outcome {{ $labels.outcome }}"
-          description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'."
+          description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'. See docs/troubleshooting.md#a-schedule-sends-nothing."
 
       # The check eviction passes under a volatile-* policy with project limits.
       - alert: QueuesRedisEvictionEnabled
@@ -207,7 +209,7 @@ groups:
           severity: critical
         annotations:
           summary: "The Redis of {{ $labels.instance }} may evict keys"
-          description: "An allkeys-* policy loses messages, and a volatile-* policy needs project limits. Run 'queuectl doctor' for the fix."
+          description: "An allkeys-* policy loses messages, and a volatile-* policy needs project limits. Run 'queuectl doctor' for the fix. See docs/operate/memory.md#share-redis-with-a-cache."
 
       - alert: QueuesRedisDiskFailing
         expr: queues_redis_risk{check="disk_error"} == 1
@@ -215,7 +217,7 @@ groups:
           severity: critical
         annotations:
           summary: "The Redis of {{ $labels.instance }} cannot write to its disk"
-          description: "Redis may reject writes, and a crash loses messages. Check the disk and the Redis log."
+          description: "Redis may reject writes, and a crash loses messages. Check the disk and the Redis log. Run 'queuectl doctor' for the fix."
 
       - alert: QueuesRedisRejectsRequests
         expr: queues_redis_risk{check=~"sends_paused|missing_commands|writes_rejected|redis_full|project_full"} == 1
@@ -248,7 +250,7 @@ groups:
           severity: critical
         annotations:
           summary: "Redis {{ $labels.shard }} uses {{ $value | humanizePercentage }} of maxmemory"
-          description: "A full Redis rejects all sends. Drain or purge queues, or raise maxmemory."
+          description: "A full Redis rejects all sends. Drain or purge queues, or raise maxmemory. See docs/operate/memory.md."
 
       - alert: QueuesSendsRejected
         expr: sum by (reason) (increase(queues_sends_rejected_total[5m])) > 0
@@ -257,7 +259,7 @@ groups:
           severity: '{{ if eq $labels.reason "queue_full" }}warning{{ else }}critical{{ end }}'
         annotations:
           summary: "Sends are rejected for lack of space ({{ $labels.reason }})"
-          description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit."
+          description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit. See docs/operate/memory.md."
 
       - alert: QueuesRedisDataDamaged
         expr: increase(queues_redis_damage_total[10m]) > 0
@@ -265,7 +267,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} found damaged data in Redis"
-          description: "Keys were evicted, deleted or overwritten, and messages may be lost. See the error log."
+          description: "Keys were evicted, deleted or overwritten, and messages may be lost. See the error log. Then follow docs/troubleshooting.md#missing-or-damaged-data."
 
       - alert: QueuesRedisDataLoss
         expr: increase(queues_redis_data_loss_total[1h]) > 0
@@ -273,7 +275,7 @@ groups:
           severity: critical
         annotations:
           summary: "Redis lost messages that {{ $labels.instance }} had accepted"
-          description: "Search the error log for 'data loss', and have the producers resend."
+          description: "Search the error log for 'data loss', and have the producers resend. See docs/troubleshooting.md#data-loss."
 
       - alert: QueuesRedisOverdue
         expr: increase(queues_redis_commands_overdue_total[5m]) > 0
@@ -281,7 +283,7 @@ groups:
           severity: warning
         annotations:
           summary: "Redis did not respond to {{ $labels.instance }} within queues_redis_timeout"
-          description: "{{ $value | humanize }} commands timed out in five minutes. Clients got 503, but their operations may have run."
+          description: "{{ $value | humanize }} commands timed out in five minutes. Clients got 503, but their operations may have run. See docs/troubleshooting.md#503-responses."
 
       - alert: QueuesRedisSlow
         expr: >
@@ -292,6 +294,7 @@ groups:
           severity: warning
         annotations:
           summary: "Redis is slow: p99 command latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: "Check Redis's CPU use and SLOWLOG. See docs/troubleshooting.md#503-responses."
 
       - alert: QueuesErrors
         expr: >
@@ -302,6 +305,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $value | humanizePercentage }} of requests return 5xx"
+          description: "Run 'queuectl doctor', and read the nginx error log. See docs/troubleshooting.md#503-responses."
 
       - alert: QueuesRateLimited
         expr: sum by (operation) (rate(queues_requests_total{status="429"}[10m])) > 0.1
@@ -310,6 +314,7 @@ groups:
           severity: info
         annotations:
           summary: "{{ $labels.operation }} keeps getting 429 from a rate, backlog or project limit"
+          description: "The response's error code names the limit. See docs/troubleshooting.md#429-responses."
 
       - alert: QueuesLeftOut
         expr: max(queues_queues_left_out) > 0 or min(queues_projects_complete) == 0
@@ -318,7 +323,7 @@ groups:
           severity: info
         annotations:
           summary: "Metrics omit some queues or projects"
-          description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics."
+          description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics. For other causes, see queues_projects_complete in docs/metrics.md."
 
   - name: queues-projects
     rules:
@@ -331,7 +336,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} uses {{ $value | humanizePercentage }} of its memory limit"
-          description: "At the limit, its sends are rejected. Find its largest queues in queues_resource_bytes."
+          description: "At the limit, its sends are rejected. Find its largest queues in queues_resource_bytes. See docs/operate/memory.md."
 
   - name: queues-deliveries
     rules:
@@ -344,4 +349,4 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value | humanizePercentage }} of push deliveries fail ({{ $labels.api }})"
-          description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info."
+          description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/troubleshooting.md#failed-push-deliveries."

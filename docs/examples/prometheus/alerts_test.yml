@@ -73,7 +73,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a }
             exp_annotations:
               summary: "The Redis of a may evict keys"
-              description: "An allkeys-* policy loses messages, and a volatile-* policy needs project limits. Run 'queuectl doctor' for the fix."
+              description: "An allkeys-* policy loses messages, and a volatile-* policy needs project limits. Run 'queuectl doctor' for the fix. See docs/operate/memory.md#share-redis-with-a-cache."
 
   - name: a declared queue cannot be applied
     interval: 1m
@@ -89,7 +89,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a }
             exp_annotations:
               summary: "a cannot apply a queues_queue directive"
-              description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'."
+              description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/troubleshooting.md#accepted-but-undelivered-webhooks."
 
   - name: the backlog directory fails, and a file is lost
     interval: 1m
@@ -109,7 +109,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a, check: backlog_path }
             exp_annotations:
               summary: "a cannot use its backlog directory"
-              description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause."
+              description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause. See docs/operate/backlog.md#check-the-directory."
       - alertname: QueuesRedisRisk
         eval_time: 4m
       - alertname: QueuesBacklogBodyLost
@@ -120,7 +120,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a, reason: lost }
             exp_annotations:
               summary: "a found a message whose content is missing or damaged"
-              description: "Search the nginx error log for 'body_lost', and restore the files from a backup."
+              description: "Search the nginx error log for 'body_lost', and restore the files from a backup. See docs/operate/backlog.md#check-the-directory."
 
   - name: a schedule misses a run
     interval: 1m
@@ -138,7 +138,7 @@ tests:
           - exp_labels: { severity: warning, job: queues, instance: a, outcome: missed }
             exp_annotations:
               summary: "A scheduled run on a has the outcome missed"
-              description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'."
+              description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'. See docs/troubleshooting.md#a-schedule-sends-nothing."
 
   - name: a node finds damaged data once
     interval: 1m
@@ -152,7 +152,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a }
             exp_annotations:
               summary: "a found damaged data in Redis"
-              description: "Keys were evicted, deleted or overwritten, and messages may be lost. See the error log."
+              description: "Keys were evicted, deleted or overwritten, and messages may be lost. See the error log. Then follow docs/troubleshooting.md#missing-or-damaged-data."
       - alertname: QueuesRedisDataDamaged
         eval_time: 20m
 
@@ -170,7 +170,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a }
             exp_annotations:
               summary: "Redis lost messages that a had accepted"
-              description: "Search the error log for 'data loss', and have the producers resend."
+              description: "Search the error log for 'data loss', and have the producers resend. See docs/troubleshooting.md#data-loss."
       - alertname: QueuesRedisDataLoss
         eval_time: 70m
 
@@ -195,6 +195,7 @@ tests:
               instance: a
             exp_annotations:
               summary: a cannot be scraped
+              description: "Check that nginx runs, and that Prometheus has a valid key. See docs/troubleshooting.md#503-responses."
       - alertname: QueuesRedisDown
         eval_time: 3m
         exp_alerts:
@@ -325,6 +326,7 @@ tests:
               instance: a
             exp_annotations:
               summary: "Redis is slow: p99 command latency on a is 460ms"
+              description: "Check Redis's CPU use and SLOWLOG. See docs/troubleshooting.md#503-responses."
 
   - name: clients see errors
     interval: 1m
@@ -345,6 +347,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: 5% of requests return 5xx
+              description: "Run 'queuectl doctor', and read the nginx error log. See docs/troubleshooting.md#503-responses."
       - alertname: QueuesRateLimited
         eval_time: 20m
         exp_alerts:
@@ -353,6 +356,7 @@ tests:
               operation: ReceiveMessages
             exp_annotations:
               summary: ReceiveMessages keeps getting 429 from a rate, backlog or project limit
+              description: "The response's error code names the limit. See docs/troubleshooting.md#429-responses."
 
   - name: there are more queues than are told of
     interval: 1m
@@ -371,7 +375,7 @@ tests:
               severity: info
             exp_annotations:
               summary: Metrics omit some queues or projects
-              description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics."
+              description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics. For other causes, see queues_projects_complete in docs/metrics.md."
 
   - name: copies are skipped
     interval: 1m
@@ -411,7 +415,7 @@ tests:
               api: queues
             exp_annotations:
               summary: 25% of push deliveries fail (queues)
-              description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info."
+              description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/troubleshooting.md#failed-push-deliveries."
 
   - name: one shard is down
     interval: 1m
@@ -449,7 +453,7 @@ tests:
           - exp_labels: { severity: warning, organization: o, project: p }
             exp_annotations:
               summary: o/p uses 90% of its memory limit
-              description: "At the limit, its sends are rejected. Find its largest queues in queues_resource_bytes."
+              description: "At the limit, its sends are rejected. Find its largest queues in queues_resource_bytes. See docs/operate/memory.md."
 
   - name: a full queue rejects one send
     interval: 1m
@@ -467,7 +471,7 @@ tests:
           - exp_labels: { severity: warning, reason: queue_full }
             exp_annotations:
               summary: Sends are rejected for lack of space (queue_full)
-              description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit."
+              description: "Find the largest queues in queues_resource_bytes. Drain or purge them, or raise the limit. See docs/operate/memory.md."
       - alertname: QueuesSendsRejected
         eval_time: 12m
 
@@ -491,21 +495,21 @@ tests:
           - exp_labels: { severity: critical, instance: a, check: backlog_unshared }
             exp_annotations:
               summary: "The backlog directory of a lacks another node's writes"
-              description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix."
+              description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix. See docs/operate/backlog.md#check-the-directory."
       - alertname: QueuesBacklogNeedsAttention
         eval_time: 3m
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, check: backlog_full }
             exp_annotations:
               summary: "The backlog directory of a fails the check backlog_full"
-              description: "Files are missing or are not removed, or a project is at max_size. Run 'queuectl doctor' for the fix."
+              description: "Files are missing or are not removed, or a project is at max_size. Run 'queuectl doctor' for the fix. See docs/operate/backlog.md#check-the-directory."
       - alertname: QueuesBacklogInodesRunOut
         eval_time: 20m
         exp_alerts:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
               summary: "The backlog directory of a will run out of inodes within 6 hours"
-              description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis."
+              description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis. See docs/operate/backlog.md#check-the-directory."
 
   - name: an error alerts once for all nodes, unless it is brief
     interval: 1m
@@ -527,15 +531,15 @@ tests:
           - exp_labels: {organization: o, project: p, queue: q, code: jobs_failing, severity: critical}
             exp_annotations:
               summary: "o/p q: jobs_failing"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
           - exp_labels: {organization: o, project: p, gate: app, code: application_failing, severity: critical}
             exp_annotations:
               summary: "o/p app: application_failing"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
           - exp_labels: {organization: o, project: p, queue: app, code: deliveries_failing, severity: warning}
             exp_annotations:
               summary: "o/p app: deliveries_failing"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
       - alertname: QueuesFailing
         eval_time: 13m
 
@@ -565,15 +569,15 @@ tests:
           - exp_labels: {organization: o, project: p, queue: q, code: old_backlog, severity: warning}
             exp_annotations:
               summary: "o/p q: old_backlog"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
           - exp_labels: {organization: o, project: p, queue: empty, code: senders_denied, severity: warning}
             exp_annotations:
               summary: "o/p empty: senders_denied"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
           - exp_labels: {organization: o, project: p, gate: app, code: paused, severity: warning}
             exp_annotations:
               summary: "o/p app: paused"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
       - alertname: QueuesFailing
         eval_time: 11m
 
@@ -636,11 +640,11 @@ tests:
           - exp_labels: {organization: o, project: p, queue: dead, code: dead_letters, severity: warning}
             exp_annotations:
               summary: "o/p dead: new dead letters"
-              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them."
+              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them. See docs/troubleshooting.md#dead-letters."
           - exp_labels: {organization: o, project: topics, severity: warning}
             exp_annotations:
               summary: "o/topics: new dead letters"
-              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them."
+              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them. See docs/troubleshooting.md#dead-letters."
       - alertname: QueuesDeadLetters
         eval_time: 20m
 
@@ -664,9 +668,11 @@ tests:
           - exp_labels: {organization: o, project: p, queue: q, code: expired, severity: warning}
             exp_annotations:
               summary: "o/p q: messages expired before they were acknowledged"
+              description: "The messages were deleted. Raise the retention, and see docs/troubleshooting.md#growing-backlog."
           - exp_labels: {organization: o, project: omitted, severity: warning}
             exp_annotations:
               summary: "o/omitted: messages expired before they were acknowledged"
+              description: "The messages were deleted. Raise the retention, and see docs/troubleshooting.md#growing-backlog."
       - alertname: QueuesMessagesExpired
         eval_time: 80m
 
@@ -686,7 +692,7 @@ tests:
           - exp_labels: {organization: o, project: omitted, severity: critical}
             exp_annotations:
               summary: "o/omitted: messages were dropped after too many deliveries"
-              description: "A subscription needs a dead-letter topic that has a subscription."
+              description: "A subscription needs a dead-letter topic that has a subscription. See docs/troubleshooting.md#dead-letters."
 
   - name: a wrong signature for an omitted inbox alerts, and a missing one does not
     interval: 1m
@@ -706,6 +712,6 @@ tests:
           - exp_labels: { severity: warning, reason: invalid }
             exp_annotations:
               summary: Webhooks are rejected for their signature (invalid)
-              description: "If the provider sent them, check the secret file and the clock. Some providers do not retry."
+              description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/troubleshooting.md#401-responses-to-webhooks."
       - alertname: QueuesSignaturesRejected
         eval_time: 15m
