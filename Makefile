@@ -96,7 +96,7 @@ PROVE = TEST_NGINX_LIB='$(abspath $(REAL_TEST_NGINX))' t/tools/prove
 .PHONY: cluster-test install-build install-cli install-run install-test install-fuzz
 .PHONY: portability-test image-ready image-test release-test sanitize-build
 .PHONY: clients kubernetes-test install-harness install-root install-ci
-.PHONY: linters list-tests cluster-sample newer-redis-test
+.PHONY: docs linters list-tests cluster-sample newer-redis-test
 .PHONY: test-all lint compile-commands install-tools install-queuectl FORCE
 
 # the command line is built with the module where its libraries are there
@@ -116,6 +116,7 @@ help:
 	@echo 'make install-queuectl  Install only queuectl (DESTDIR)'
 	@echo 'make deb               Build Debian packages in build/deb'
 	@echo 'make clients           Build the Node.js and Python packages in build/clients'
+	@echo 'make docs              Write the generated tables of the manual, and the man page'
 	@echo 'make clean             Remove build/'
 	@echo ''
 	@echo 'make test              Run the quick suite (TESTS=t/push, JOBS, REDIS, REDIS_SERVER)'
@@ -231,6 +232,14 @@ clients:
 	@echo 'Building in $(BUILD)/clients:'
 	cd $(BUILD)/clients && npm pack --offline --loglevel=error ./node && rm -r node
 	python3 src/clients/python/build_backend.py $(BUILD)/clients
+
+
+# Debian's python3-yaml is only for Debian's Python.
+
+docs: queuectl
+	@$(MISSING) docs
+	/usr/bin/python3 src/tools/docs.py
+	t/cli/man_page.pl $(QUEUECTL) docs/queuectl.1
 
 
 install-run:

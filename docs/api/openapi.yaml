@@ -1,12 +1,17 @@
+# "make docs" writes the tables of the manual from this file. A table shows the first paragraph
+# of a description, whose final "Default: ..." gets a column. The keyword "default" would make a field
+# required in generated clients. x-values replaces the text that is derived from a field's type and range.
+# x-names has a setting's other names for docs/settings.md, unless ngx_queues_store_settings.h has them.
+
 openapi: 3.1.0
 info:
   title: ngx_queues Queues API
   version: v1
   description: >-
-    Standard queues, FIFO queues and signed webhooks. queues.md has examples and
-    links to the guides. x-permission is the permission that an operation needs. In
-    requests, null is the same as omitting a field, except for redrivePolicy,
-    retryPolicy and messageIds.
+    Standard queues, FIFO queues and signed webhooks. docs/api/queues.md has examples.
+    Links start at the top of the repository. x-permission is the permission that an operation needs. In
+    requests, null is the same as omitting a field, except for messageIds
+    and the settings that null removes.
     Responses may gain fields. Unknown request fields get 400, and so do unknown or
     repeated query parameters in lists and peek. Content-Encoding may be gzip, x-gzip
     or deflate (zlib or raw); identity, utf-8, utf8 and an empty value are ignored.
@@ -50,8 +55,9 @@ paths:
       operationId: CheckBacklog
       summary: Compare this node's backlog directory with Redis
       description: >-
-        Lists the forgotten folders, then the missing ones. An empty page can
-        have a nextPageToken. The permission must cover all projects.
+        Lists the folders that Redis does not know, then the missing ones. An empty page can have a `nextPageToken`.
+
+        The permission must cover all projects.
       x-permission: queues.diagnostics
       parameters:
         - $ref: '#/components/parameters/pageToken'
@@ -71,9 +77,10 @@ paths:
       operationId: DeleteForgottenFolder
       summary: Delete a backlog folder that Redis does not know
       description: >-
-        Fails with 409 failed_precondition if the folder is not forgotten, or
-        until the node has proof that all nodes share the directory and that no
-        other deployment uses it. The permission must cover all projects.
+        It gets 409 if Redis knows the folder, or until the node has proof that all nodes share the directory and that no other deployment
+        uses it.
+
+        The permission must cover all projects.
       x-permission: queues.backlog.manage
       responses:
         '200':
@@ -87,11 +94,11 @@ paths:
       operationId: AdoptBacklog
       summary: Declare that only this deployment uses the backlog directory
       description: >-
-        Drops the tokens of nodes that Redis does not know, and of stopped nodes
-        whose writes are not in the directory. Nodes then delete unused folders
-        again, and missing files count as lost. Fails with 409
-        failed_precondition if the node has no directory, or running nodes do
-        not share it. The permission must cover all projects.
+        Use it [after a restore](docs/operate/backup.md#finish-a-restore).
+
+        Drops the tokens of nodes that Redis does not know, and of stopped nodes whose writes are not in the directory. Nodes then delete
+        unused folders again, and missing files count as lost. Fails with 409 failed_precondition if the node has no directory, or running
+        nodes do not share it. The permission must cover all projects.
       x-permission: queues.backlog.manage
       responses:
         '200':
@@ -166,6 +173,7 @@ paths:
     delete:
       operationId: DeleteQueue
       summary: Delete a queue with its messages and subscription
+      description: 'Its name is free immediately.'
       x-permission: queues.delete
       responses:
         '204':
@@ -180,7 +188,7 @@ paths:
       - $ref: '#/components/parameters/queue'
     post:
       operationId: PurgeQueue
-      summary: Delete all messages
+      summary: Delete all messages, and keep the queue
       x-permission: queues.purge
       responses:
         '202':
@@ -267,10 +275,10 @@ paths:
       summary: Send one message, or a batch atomically
       x-permission: queues.messages.send
       parameters:
-        - $ref: '#/components/parameters/idempotencyKey'
-        - {name: Idempotency-Slot, in: header, description: 'Printable ASCII; needs an Idempotency-Key. A standard queue then remembers only the latest send of this principal and slot.', schema: {type: string, minLength: 1, maxLength: 64}}
-        - {name: maxMessages, in: query, description: 'The limit for messages. Another number is clamped; nginx then logs a warning.', schema: {type: integer, minimum: 10, maximum: 100, default: 10}}
-        - {name: delaySeconds, in: query, description: 'For messages without their own delay. Ignored in a FIFO queue, and if it is too long for the retention; nginx then logs a warning.', schema: {type: integer, minimum: 0, maximum: 34560000}}
+        - {$ref: '#/components/parameters/idempotencyKey', description: "A header in printable ASCII that [makes a retry safe](docs/jobs/duplicates.md#retry-a-send-safely). It lasts for the queue's deduplication window, or else 5 minutes."}
+        - {name: Idempotency-Slot, in: header, description: 'A header in printable ASCII, which needs an `Idempotency-Key`. A standard queue then [remembers only the latest send](docs/jobs/duplicates.md#keep-one-record-per-sender) of this principal and slot.', schema: {type: string, minLength: 1, maxLength: 64}}
+        - {name: maxMessages, in: query, description: 'The limit for `messages`. A number outside the range is clamped, and nginx logs a warning.', schema: {type: integer, minimum: 10, maximum: 100, default: 10}}
+        - {name: delaySeconds, in: query, description: "For messages without their own delay. **It is ignored if it is too long for the retention, or the queue is FIFO, so next week's job can run now.** nginx then only logs a warning. Prefer the field in the body, which gets 400 instead.", schema: {type: integer, minimum: 0, maximum: 34560000}}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/SendRequest'}}}
@@ -287,7 +295,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/state'
-        - {name: key, in: query, description: 'Lists only the unreceived message with this job key. Standard queues only, and not with state or pageToken.', schema: {$ref: '#/components/schemas/JobKey'}}
+        - {name: key, in: query, description: 'Lists only the unreceived message of this [job key](docs/jobs/keys.md), if there is one. Standard queues only, and not with `state` or `pageToken`.', schema: {$ref: '#/components/schemas/JobKey'}}
         - $ref: '#/components/parameters/pageToken'
       responses:
         '200':
@@ -350,6 +358,7 @@ paths:
     post:
       operationId: DeleteMessages
       summary: Delete up to 100 messages by id or job key
+      description: 'The body has either `messageIds` or `keys`. A [job key](docs/jobs/keys.md#cancel-a-job) deletes only its unreceived message.'
       x-permission: queues.messages.delete
       requestBody:
         required: true
@@ -388,9 +397,10 @@ paths:
     get:
       operationId: GetMessage
       summary: Get a message without receiving it, or the record of a finished job
+      description: 'The message has the fields of a [peek](docs/api/queues.md#peek). [Results](docs/jobs/results.md) describes the record. An unknown id gets 404.'
       x-permission: queues.messages.peek
       parameters:
-        - {name: waitSeconds, in: query, description: 'Waits until the job has finished, and otherwise returns the message. Above 0, it needs finishedRetentionSeconds. The wait ends early if nginx quits or the JWT expires.', schema: {type: integer, minimum: 0, maximum: 20, default: 0}}
+        - {name: waitSeconds, in: query, description: 'In a get, waits until the job has finished, and otherwise returns the message. Above 0, it needs `finishedRetentionSeconds`. The wait ends early if nginx quits or the JWT expires.', schema: {type: integer, minimum: 0, maximum: 20, default: 0}}
       responses:
         '200':
           description: OK
@@ -400,6 +410,7 @@ paths:
     delete:
       operationId: DeleteMessage
       summary: Delete a message in any state
+      description: 'An unknown id gets 404.'
       x-permission: queues.messages.delete
       responses:
         '204':
@@ -457,7 +468,8 @@ paths:
   /v1/receipts/ack:
     post:
       operationId: AcknowledgeMessages
-      summary: Delete received messages
+      summary: Acknowledge received messages, which deletes them
+      description: 'The body has `receiptHandles`.'
       security: []
       requestBody:
         required: true
@@ -482,6 +494,7 @@ paths:
     post:
       operationId: ChangeMessageVisibility
       summary: Extend or release received messages
+      description: 'Its `entries` can also report a failure or progress.'
       security: []
       requestBody:
         required: true
@@ -506,6 +519,9 @@ paths:
     post:
       operationId: DeadLetterMessages
       summary: Move received messages to the dead-letter queue
+      description: >-
+        It [ignores the remaining attempts](docs/jobs/dead-letters.md#give-up-on-a-job-immediately). Each of the `entries` has a
+        `receiptHandle`, and optionally a `reason` and a `stack`.
       security: []
       requestBody:
         required: true
@@ -530,6 +546,7 @@ paths:
     post:
       operationId: ReplyToMessages
       summary: Acknowledge received messages, and reply to their senders
+      description: 'See [Replies](docs/api/queues.md#replies).'
       security: []
       requestBody:
         required: true
@@ -572,6 +589,7 @@ paths:
     get:
       operationId: ListSubscriptions
       summary: List subscriptions in creation order
+      description: '`?queue=` selects one queue. It is paged like the [queue list](docs/api/queues.md#list-queues).'
       x-permission: queues.subscriptions.list
       parameters:
         - $ref: '#/components/parameters/queueFilter'
@@ -662,7 +680,10 @@ paths:
     post:
       operationId: RotateSubscriptionSecret
       summary: Create or import a new signing secret
-      description: Importing the newest secret again changes nothing, unless queues_secret_file has a new first key, with which it is then encrypted.
+      description: >-
+        Importing the newest secret again changes nothing, so a retry is safe.
+
+        If queues_secret_file has a new first key, the secret is then encrypted with that key.
       x-permission: queues.subscriptions.update
       requestBody:
         content:
@@ -711,6 +732,7 @@ paths:
     patch:
       operationId: UpdateGate
       summary: Change a gate's limits
+      description: 'They apply until you edit them in the directive. Running and waiting requests keep their slots and places.'
       x-permission: queues.gates.update
       requestBody:
         required: true
@@ -831,14 +853,14 @@ components:
         Printable ASCII. For a creation, a key is scoped to one principal, project and operation, and lasts 24 hours;
         a rejected request does not use it up. For a send, it lasts for the queue's deduplication window, or else 5 minutes.
       schema: {type: string, minLength: 1, maxLength: 255}
-    pageSize: {name: pageSize, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
-    pageToken: {name: pageToken, in: query, description: The previous nextPageToken, schema: {type: string}}
-    prefix: {name: prefix, in: query, schema: {type: string, maxLength: 80}}
-    view: {name: view, in: query, description: 'schedules returns only the queues that have schedules (with queues.get), without their messages and options. full adds problems, counts and totals (with queues.get), which can be estimates, and subscription (with queues.subscriptions.list)', schema: {type: string, enum: [full, schedules]}}
+    pageSize: {name: pageSize, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}, description: 'The most entries per page'}
+    pageToken: {name: pageToken, in: query, description: "The previous page's `nextPageToken`", schema: {type: string}}
+    prefix: {name: prefix, in: query, schema: {type: string, maxLength: 80}, description: 'Lists only the queues whose names start with it'}
+    view: {name: view, in: query, description: '`full` adds estimated `counts`, `totals` and `problems` (with `queues.get`), and the `subscription` (with `queues.subscriptions.list`). `schedules` returns only the queues that have schedules (with `queues.get`), with their names, timing and runs.', schema: {type: string, enum: [full, schedules]}}
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
-    limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
+    limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}, description: 'The most messages per page'}
     range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
-    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, running, retrying, delayed, finished], default: visible}}
+    state: {name: state, in: query, schema: {type: string, enum: [visible, inFlight, running, retrying, delayed, finished], default: visible}, description: 'The [state](docs/concepts.md#message-states) to list, which must be the same for all pages. `finished` lists [finished jobs](docs/jobs/results.md#list-finished-jobs), and needs `finishedRetentionSeconds`.'}
 
   responses:
     Error:
@@ -851,7 +873,7 @@ components:
     Uuid: {type: string, format: uuid}
     Timestamp: {type: string, format: date-time}
     Count: {type: integer, format: int64, minimum: 0}
-    QueueReference: {type: string, description: "A queue name, queueId or que_ id. If one queue's name equals another's id, the id wins."}
+    QueueReference: {type: string, description: "A queue name, queueId or que_ id. If one queue's name equals another's id, the id wins.", x-values: 'Queue name or id'}
     QueueShortId: {type: string, pattern: '^que_[0-9a-z]{12}$'}
     SubscriptionShortId: {type: string, pattern: '^qsb_[0-9a-z]{12}$'}
     NextPageToken: {type: [string, 'null'], description: Null after the last page. Earlier pages can be short or empty.}
@@ -868,6 +890,30 @@ components:
                  message_not_found, not_found, method_not_allowed, queue_exists, subscription_exists, queue_in_use,
                  idempotency_conflict, request_too_large, unsupported_media_type, rate_limited, queue_full,
                  project_limit, failed_precondition, gate_not_found, schedule_not_found, internal, unavailable]
+          x-enumDescriptions:
+            invalid_json: '400: The body is not [strict JSON](docs/api/common.md#request-bodies).'
+            invalid_argument: "400: A field or a list's query parameter is unknown, missing or invalid, or compressed data is damaged."
+            unauthenticated: '401: The request has no valid credential.'
+            permission_denied: '403: The message names the missing permission.'
+            not_found: '404: Unknown path.'
+            queue_not_found: '404: Unknown queue.'
+            subscription_not_found: '404: Unknown subscription.'
+            message_not_found: '404: Unknown message.'
+            schedule_not_found: '404: Unknown schedule.'
+            gate_not_found: '404: Unknown gate.'
+            method_not_allowed: '405: `Allow` lists the valid methods.'
+            queue_exists: '409: The name is taken.'
+            subscription_exists: '409: The queue already has a subscription.'
+            queue_in_use: "409: The queue to delete is another's dead-letter queue."
+            idempotency_conflict: '409: The `Idempotency-Key` of a queue or subscription creation was used with a different body. A send never gets this error.'
+            failed_precondition: '409: The backlog directory cannot be adopted, or a folder cannot be removed. The message gives the cause and the fix.'
+            request_too_large: '413: The body exceeds its [limit](docs/limits.md).'
+            unsupported_media_type: '415: Unsupported `Content-Type` or `Content-Encoding`.'
+            rate_limited: '429: The client exceeded [`queues_rate_limit`](docs/directives.md#queues_rate_limit), or sent too many [invalid handles](docs/api/queues.md#results).'
+            project_limit: '429: The project has reached a [limit](docs/operate/memory.md#project-limits).'
+            queue_full: '429: The send would exceed `maxBacklog`.'
+            internal: "500: An unexpected failure. See nginx's error log."
+            unavailable: '503: See [Retries](docs/api/common.md#retries).'
         message: {type: string}
         field: {type: string, description: The path of the field that caused the error}
 
@@ -875,24 +921,52 @@ components:
       type: object
       additionalProperties: false
       properties:
-        maxConcurrency: {type: integer, minimum: 1, maximum: 10000}
-        maxConcurrencyPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 0 means no limit}
-        maxWaiting: {type: integer, minimum: 1, maximum: 10000}
+        maxConcurrency: {type: integer, minimum: 1, maximum: 10000, description: 'The most running requests. Default: unchanged'}
+        maxConcurrencyPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 'The most running requests of one group. 0 means no limit. Default: unchanged'}
+        maxWaiting: {type: integer, minimum: 1, maximum: 10000, description: 'The most waiting requests. Default: unchanged'}
 
     GatePause:
       type: object
       additionalProperties: false
       properties:
-        durationSeconds: {type: integer, minimum: 1, maximum: 86400, description: 'Without it, the pause lasts until a resume'}
+        durationSeconds: {type: integer, minimum: 1, maximum: 86400, description: 'Without it, the pause lasts until a resume, also across reloads. A second pause replaces the duration.'}
 
     Problems:
       type: array
-      description: What is wrong with the resource, worst first
+      description: '[What is wrong](docs/monitoring.md#problems), worst first. A lower `rank` is worse.'
       items:
         type: object
         required: [code, title, severity, rank, message, advice]
         properties:
-          code: {type: string, description: Later versions can add codes}
+          code:
+            type: string
+            description: Later versions can add codes
+            x-enumDescriptions:
+              signatures_rejected: "An inbox [keeps rejecting](docs/monitoring.md#rejected-requests) signed webhooks. See [401 responses](docs/troubleshooting.md#401-responses-to-webhooks)."
+              project_full: "The last send was rejected at the [project's limit](docs/operate/memory.md)."
+              application_failing: "The application behind a gate keeps being unreachable or returning 5xx, or its clients leave after waiting 2 seconds or more for a response. A request that is still reconnecting after 10 seconds counts as failed."
+              requests_rejected: "A gate keeps [rejecting requests](docs/guides/gates.md#when-something-fails), or their clients leave while they wait."
+              deliveries_failing: "The last [push delivery failed](docs/troubleshooting.md#failed-push-deliveries), or no node delivers. One failure of an endpoint that usually works is not enough."
+              jobs_failing: "At least 25% of a queue's latest attempts failed, with at least five failures. Three failures are enough if no attempt succeeded. [Find the cause](docs/jobs/retries.md#find-the-cause)."
+              in_flight_limit: "The queue has reached its [limit](docs/limits.md#in-flight-messages)."
+              full: "The queue has reached its `maxBacklog`, or a gate its limit of waiting requests."
+              messages_dropped: "In the last 10 minutes, a Pub/Sub message used up its attempts, and no dead-letter topic stored it."
+              sends_rejected: "Sends keep being rejected for another reason, such as their size, a rate limit or a full Redis. A batch that does not fit into `maxBacklog` counts only while the queue is not `full`."
+              senders_denied: "Sends keep being denied, for example for a wrong key or a missing permission."
+              paused: "The queue or gate is paused."
+              subscription_paused: "The queue's push subscription is paused."
+              dead_letters: "This dead-letter queue has visible messages, or this Pub/Sub subscription dead-lettered one in the last 10 minutes."
+              no_workers: "Jobs have been visible for a minute, none is running, and none has succeeded or failed in the last 5 minutes. The queue is not paused, pushed, rate limited or a dead-letter queue. This needs [`queues_history`](docs/directives.md#queues_history)."
+              retries_failing: "At least five of the 20 retries that are due last have each failed four times. Up to 80 postponed jobs are skipped, and push deliveries do not count."
+              schedule_blocked: "A schedule skips its runs, because its job from at least an hour ago is still in the queue."
+              backlog_growing: "The backlog grew by at least 5 messages in 5 minutes and is not shrinking, and a visible message has waited a minute. This needs [`queues_history`](docs/directives.md#queues_history), which covers only queues."
+              old_backlog: "A visible message has waited 15 minutes. See [Growing backlog](docs/troubleshooting.md#growing-backlog)."
+              expired: "A message expired in the last 7 days."
+              reports_dropped: "The queue's subscription dropped a [delivery report](docs/api/queues.md#reports) in the last 10 minutes, or its report queue was deleted."
+              results_dropped: "In the last hour, there was [no room](docs/jobs/results.md#limits) to store a finished job's result."
+              retrying: "Messages wait for a retry."
+              rate_limited: "Messages are visible, and a receive waited for the queue's [rate limit](docs/jobs/worker.md#limit-the-rate) in the last 30 seconds."
+              recent_rejections: "A send or a gated request was rejected in the last 5 minutes."
           title: {type: string}
           severity: {type: string, enum: [error, warning, info]}
           rank: {type: integer, description: 'For sorting: lower is worse. The values can change between versions.'}
@@ -904,9 +978,9 @@ components:
       type: object
       required: [name, state, maxConcurrency, maxConcurrencyPerGroup, maxWaiting, counts]
       properties:
-        name: {type: string}
-        state: {type: string, enum: [active, paused]}
-        pausedUntil: {$ref: '#/components/schemas/Timestamp'}
+        name: {type: string, description: "The last part of the directive's `ORGANIZATION/PROJECT/GATE`"}
+        state: {type: string, enum: [active, paused], description: '`active` or `paused`'}
+        pausedUntil: {$ref: '#/components/schemas/Timestamp', description: 'When the pause ends by itself. Present only during a pause with a duration.'}
         maxConcurrency: {type: integer}
         maxConcurrencyPerGroup: {type: integer}
         maxWaiting: {type: integer}
@@ -915,9 +989,9 @@ components:
           type: object
           required: [running, waiting]
           properties:
-            running: {$ref: '#/components/schemas/Count'}
-            waiting: {$ref: '#/components/schemas/Count'}
-            incomplete: {type: boolean, description: 'Present and true while nodes register their requests, so the counts may be too low'}
+            running: {$ref: '#/components/schemas/Count', description: 'The requests of all nodes that hold a slot'}
+            waiting: {$ref: '#/components/schemas/Count', description: 'The requests of all nodes that wait for a slot'}
+            incomplete: {type: boolean, description: 'Present and `true` for 1.5 seconds while nodes register their requests, as after a Redis failover or the pause of an idle gate. A gate has drained only when `running` is 0 without this field.'}
 
     GateList:
       type: object
@@ -986,51 +1060,69 @@ components:
 
     QueueSettings:
       type: object
+      description: The defaults apply to a new queue. An update keeps the omitted fields.
       properties:
-        visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
-        receiveWaitSeconds: {type: integer, minimum: 0, maximum: 20}
-        retentionSeconds: {type: integer, minimum: 60, maximum: 34560000}
-        delaySeconds: {type: integer, minimum: 0, maximum: 900, description: Less than retentionSeconds}
-        maxMessageBytes: {type: integer, minimum: 1024, maximum: 1048576}
-        maxBacklog: {type: integer, minimum: 0, maximum: 1000000000, description: 'Stored messages at which sends get 429 queue_full. 0: no limit'}
-        deduplicationWindowSeconds: {type: integer, minimum: 0, maximum: 86400, description: 'How long a standard queue drops duplicates. 0: no window'}
-        finishedRetentionSeconds: {type: integer, minimum: 0, maximum: 2592000, description: 'How long a standard queue keeps the records of finished jobs. A change applies to stored records too. 0: none'}
-        finishedBodies: {type: boolean, description: 'Whether the records of acknowledged jobs keep bodies of up to 16 KiB. Needs finishedRetentionSeconds'}
-        contentBasedDeduplication: {type: boolean}
-        fairGroups: {type: boolean, description: Message groups take turns. Standard queues only}
-        maxInFlightPerGroup: {type: integer, minimum: 0, maximum: 10000, description: 'Above 0, it turns fairGroups on. 0: no limit, which leaves fairGroups on'}
-        priorities: {type: boolean, description: 'Allows a priority in sends. Standard queues only. If it is turned off, stored messages are delivered in any order'}
+        visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout', description: 'How long a received message is hidden from other consumers. Default: 30'}
+        receiveWaitSeconds: {type: integer, minimum: 0, maximum: 20, description: 'How long a receive waits for a message by default. Default: 0'}
+        retentionSeconds: {type: integer, minimum: 60, maximum: 34560000, description: 'When an unacknowledged message [expires](docs/jobs/dead-letters.md#expired-jobs). The maximum is 400 days. Default: 345,600 (4 days)'}
+        delaySeconds: {type: integer, minimum: 0, maximum: 900, description: 'The default delay of new messages. Must be less than `retentionSeconds`. Default: 0'}
+        maxMessageBytes: {type: integer, minimum: 1024, maximum: 1048576, description: 'The largest body. Default: 262,144'}
+        maxBacklog: {type: integer, minimum: 0, maximum: 1000000000, description: 'The most messages, in all states. Further sends get 429 `queue_full`, but dead letters and redrives can exceed it. Default: 0 (no limit)'}
+        deduplicationWindowSeconds: {type: integer, minimum: 0, maximum: 86400, description: 'How long [repeated sends](docs/jobs/duplicates.md) are recognized. Standard queues only. Default: 0 (none)'}
+        finishedRetentionSeconds: {type: integer, minimum: 0, maximum: 2592000, description: 'How long [records of finished jobs](docs/jobs/results.md) are kept. A change applies to stored records too. Standard queues only. Default: 0 (none)'}
+        finishedBodies: {type: boolean, description: 'Acknowledged jobs [keep their bodies](docs/jobs/results.md#keep-the-data) of up to 16 KiB. Needs `finishedRetentionSeconds`. Default: false'}
+        contentBasedDeduplication: {type: boolean, description: 'Treats equal bodies as duplicates. Needs a FIFO queue or a deduplication window. Default: false'}
+        fairGroups: {type: boolean, description: '[Message groups take turns](docs/jobs/tenants.md). Standard queues only. Default: false'}
+        maxInFlightPerGroup: {type: integer, minimum: 0, maximum: 10000, description: "Limits each group's running messages. Above 0, it turns `fairGroups` on, which stays on if you remove the limit. Standard queues only. Default: 0 (no limit)"}
+        priorities: {type: boolean, description: 'Allows [priorities](docs/jobs/ordering.md#priorities). If you turn it off, stored messages are delivered in any order. Standard queues only. Default: false'}
         rateLimit:
           type: [object, 'null']
-          description: Limits the messages that receives return. Push deliveries ignore it. An update replaces the whole limit; null removes it
+          description: >-
+            [Limits the messages](docs/api/queues.md#rate-limit) that receives return.
+
+            Push deliveries ignore it. An update replaces the whole limit; null removes it.
           required: [messages]
           properties:
-            messages: {type: integer, minimum: 1, maximum: 1000000}
-            periodSeconds: {type: integer, minimum: 1, maximum: 604800, description: 'Default: 1'}
-            burst: {type: integer, minimum: 1, maximum: 10000, description: 'Default: 1'}
+            messages: {type: integer, minimum: 1, maximum: 1000000, description: 'Received messages per period', x-names: {nginx: receive_rate=, queuectl: --rate, sqs: ReceiveRate}}
+            periodSeconds: {type: integer, minimum: 1, maximum: 604800, description: 'The length of the period. Default: 1', x-names: {nginx: receive_rate=, queuectl: --rate, sqs: ReceiveRate}}
+            burst: {type: integer, minimum: 1, maximum: 10000, description: 'An idle queue saves up to this many messages, which can be received together. Default: 1', x-names: {queuectl: --burst, sqs: 'The third number of `ReceiveRate`'}}
         redrivePolicy:
           type: [object, 'null']
+          description: >-
+            Where and when failed messages become [dead letters](docs/api/queues.md#dead-letters).
+
+            An update replaces the whole policy; null removes it.
           required: [deadLetterQueueId, maxReceiveCount]
           properties:
-            deadLetterQueueId: {$ref: '#/components/schemas/QueueReference'}
-            maxReceiveCount: {type: integer, minimum: 1, maximum: 1000}
+            deadLetterQueueId: {$ref: '#/components/schemas/QueueReference', description: "Another queue of the same kind and project. The credential needs the operation's permission on both queues.", x-names: {nginx: dead_letter=, queuectl: --dead-letter-queue, sqs: '`deadLetterTargetArn` in `RedrivePolicy`'}}
+            maxReceiveCount: {type: integer, minimum: 1, maximum: 1000, description: 'The number of attempts', x-names: {nginx: max_receives=, queuectl: --max-receive-count, sqs: '`maxReceiveCount` in `RedrivePolicy`'}}
             onExpiry:
               type: string
               enum: [deadLetter, delete]
               description: >-
-                What happens to an expired message. Returned only if set; a policy without it unsets it.
-                Unset means deadLetter if the queue or its subscription has a retry policy
+                What happens to an [expired message](docs/jobs/dead-letters.md#expired-jobs). Default: `deadLetter` if the queue or its
+                subscription has a `retryPolicy`, otherwise `delete`.
+
+                Returned only if set; a policy without it unsets it.
+              x-names: {nginx: on_expiry=, queuectl: --on-expiry}
         retryPolicy:
           type: [object, 'null']
-          description: Delays before a message is redelivered. An update replaces the whole policy; null removes it
+          description: >-
+            The [delays between attempts](docs/api/queues.md#retry-policy).
+
+            An update replaces the whole policy; null removes it.
           required: [delaysSeconds]
           properties:
-            delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: The last delay repeats, items: {type: integer, minimum: 1, maximum: 86400}}
+            delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: 'The delay after each failed attempt. The last one repeats.', x-names: {nginx: retry=, queuectl: --retry, sqs: RetryDelaysSeconds}, items: {type: integer, minimum: 1, maximum: 86400}}
         schedules:
           type: [array, 'null']
           description: >-
-            At most 100. Setting it also needs queues.messages.send. An update replaces the whole list; null removes it.
-            A get, view=schedules and requests that set the list return it. This node's queues_schedule directives come first.
+            [Sends messages at fixed times](docs/api/queues.md#schedules). Setting it also needs `queues.messages.send`.
+
+            At most 100. An update replaces the whole list; null removes it. A get, view=schedules and requests that set the list return it.
+            This node's queues_schedule directives come first.
+          x-values: 'Up to 100 objects'
+          x-names: {queuectl: --schedules-file}
           items: {$ref: '#/components/schemas/Schedule'}
 
     Schedule:
@@ -1038,36 +1130,45 @@ components:
       description: Has either cron or everySeconds
       required: [name]
       properties:
-        name: {type: string, pattern: '^[A-Za-z0-9_-]{1,64}$'}
-        cron: {type: [string, 'null'], description: The expression as written; null with everySeconds}
-        everySeconds: {type: integer, minimum: 1, maximum: 604800}
-        timeZone: {type: string, description: 'With cron, an IANA name. Default: UTC'}
-        body: {type: string, minLength: 1, description: 'Default: {}'}
-        attributes: {type: object, maxProperties: 10, additionalProperties: {type: string}}
-        groupId: {type: string, minLength: 1, maxLength: 128, description: 'Needs a FIFO queue or fairGroups. Default in a FIFO queue: the name'}
-        priority: {type: integer, minimum: 0, maximum: 9, description: As in a send}
-        overlap: {type: string, enum: [allow, skip], description: 'Default: allow'}
+        name: {type: string, pattern: '^[A-Za-z0-9_-]{1,64}$', description: 'Unique in the queue, including its declared schedules'}
+        cron: {type: [string, 'null'], description: 'A [cron expression](docs/directives.md#cron-expressions). Required without `everySeconds`. Responses have it as written, or null.', x-values: 'Up to 1,024 bytes'}
+        everySeconds: {type: integer, minimum: 1, maximum: 604800, description: 'Instead of `cron`. Runs are at multiples of the interval since 1970.'}
+        timeZone: {type: string, description: 'With `cron`: an IANA name, such as `Europe/Berlin`. Default: `UTC`'}
+        body: {type: string, minLength: 1, description: 'As in a send. Default: `"{}"`'}
+        attributes: {type: object, maxProperties: 10, additionalProperties: {type: string}, description: 'As in a send'}
+        groupId: {type: string, minLength: 1, maxLength: 128, description: 'Needs a FIFO queue or `fairGroups`. Default: `name` in a FIFO queue, otherwise none'}
+        priority: {type: integer, minimum: 0, maximum: 9, description: "As in a send. If the queue's `priorities` is turned off, the runs continue."}
+        overlap: {type: string, enum: [allow, skip], description: "`skip` omits a run while the previous run's message is in the queue. Default: allow"}
         catchUpSeconds: {type: integer, minimum: 10, maximum: 31536000, description: 'How late a run may still be sent. Default: no limit'}
-        declared: {type: boolean, readOnly: true, description: Whether it is a queues_schedule directive}
-        overridden: {type: boolean, const: true, readOnly: true, description: Present if a declared schedule of the same name runs instead}
-        nextRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: Null if it is overridden or this node lacks the time zone}
-        lastRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: The last run that was sent}
+        declared: {type: boolean, readOnly: true, description: '`true` for a [`queues_schedule`](docs/directives.md#queues_schedule) of the responding node. Such an entry shows only its name, timing and runs.'}
+        overridden: {type: boolean, const: true, readOnly: true, description: '`true` if a declared schedule of the same name runs instead. Otherwise absent.'}
+        nextRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: 'The next run, or null if the entry is overridden or the responding node lacks its time zone'}
+        lastRunAt: {type: [string, 'null'], format: date-time, readOnly: true, description: 'The last run that was sent, or null'}
         lastMessageId: {type: string, format: uuid, readOnly: true, description: 'The message of that run, if there was one'}
-        overdueSince: {type: string, format: date-time, readOnly: true, description: Present if an unsent run is over 10 seconds late}
+        overdueSince: {type: string, format: date-time, readOnly: true, description: 'The time of the first unsent run, if it is over 10 seconds late. Otherwise absent.'}
 
     CheckInRequest:
       type: object
       required: [workerId, name]
       properties:
-        workerId: {type: string, pattern: '^[ -~]{1,128}$'}
-        name: {type: string, pattern: '^[ -~]{1,128}$'}
-        state: {type: string, enum: [starting, running, stopped], description: 'Default: running'}
-        concurrency: {type: integer, minimum: 0, maximum: 1000000}
-        running: {type: integer, minimum: 0, maximum: 1000000}
+        workerId: {type: string, pattern: '^[ -~]{1,128}$', description: 'Identifies the worker in later check-ins', x-values: '1 to 128 printable ASCII characters'}
+        name: {type: string, pattern: '^[ -~]{1,128}$', description: 'The name to display', x-values: '1 to 128 printable ASCII characters'}
+        state:
+          type: string
+          description: 'Decides whether `schedules` is stored. Default: running'
+          enum: [starting, running, stopped]
+          x-enumDescriptions:
+            starting: 'Stores and holds the schedules, if they differ. Send it until it succeeds. It counts as `running` if the list was set after this worker was listed.'
+            running: 'Stores and holds them only if a hold has expired, and this worker has been listed for 25 seconds. An update with `schedules` removes the hold, so its list stays.'
+            stopped: 'Removes the worker from the list.'
+        concurrency: {type: integer, minimum: 0, maximum: 1000000, description: 'How many jobs the worker can run at a time. Default: 0'}
+        running: {type: integer, minimum: 0, maximum: 1000000, description: 'How many jobs it is running. Default: 0'}
         schedules:
           type: [array, 'null']
           maxItems: 100
-          description: Needs the permissions of an update. Stored if the worker is starting, or if the workers with the stored list have gone.
+          description: >-
+            The worker's [schedules](docs/api/queues.md#schedules). They need the permissions of a queue update, and an nginx location that
+            allows one. Not with the state `stopped`.
           items: {$ref: '#/components/schemas/Schedule'}
 
     CheckInResult:
@@ -1099,8 +1200,8 @@ components:
       type: object
       required: [name]
       properties:
-        name: {type: string, maxLength: 80, pattern: '^[A-Za-z0-9_-]+(\.fifo)?$', description: Only a FIFO queue's name may end in .fifo}
-        kind: {type: string, enum: [standard, fifo], description: 'Default: standard'}
+        name: {type: string, maxLength: 80, pattern: '^[A-Za-z0-9_-]+(\.fifo)?$', description: "Immutable. A FIFO queue's name may end in `.fifo`, which counts toward the length.", x-values: '`[A-Za-z0-9_-]{1,80}`'}
+        kind: {type: string, enum: [standard, fifo], description: 'Immutable. A FIFO queue [preserves order](docs/jobs/ordering.md). Default: standard', x-names: {nginx: fifo, queuectl: --fifo, sqs: FifoQueue}}
 
     Queue:
       allOf: [{$ref: '#/components/schemas/QueueSettings'}]
@@ -1114,48 +1215,48 @@ components:
         queue: {$ref: '#/components/schemas/QueueShortId'}
         name: {type: string}
         kind: {type: string, enum: [standard, fifo]}
-        state: {type: string, enum: [active, paused]}
+        state: {type: string, enum: [active, paused], description: '`active` or [`paused`](docs/api/queues.md#pause)'}
         deadLettersOnExpiry: {type: boolean, readOnly: true, description: Whether expired messages move to the dead-letter queue}
-        rateLimited: {type: boolean, const: true, description: Present if a receive had to wait for rateLimit in the last 30 seconds}
-        warning: {type: string, description: 'Present if messages expire before their last retry, if the queue has both a rateLimit and a subscription, or if it has a retryPolicy and its subscription has none'}
+        rateLimited: {type: boolean, const: true, description: '`true` if a receive had to wait for `rateLimit` in the last 30 seconds. Otherwise absent.'}
+        warning: {type: string, description: 'Present if messages expire before their last retry, if the queue has both a `rateLimit` and a subscription, or if it has a `retryPolicy` and its subscription has none'}
         declared:
           type: object
-          description: Present if this node's nginx.conf declares the queue. The next reload restores the listed fields.
+          description: "Present if the responding node's nginx.conf [declares the queue](docs/api/queues.md#declared-queues)"
           required: [settings, subscription]
           properties:
-            settings: {type: array, items: {type: string}, description: 'Fields of the queue. redrivePolicy stands for its queue and count, and redrivePolicy.onExpiry is listed separately.'}
-            subscription: {type: boolean, description: Whether push= declares the subscription}
-            subscriptionSettings: {type: array, items: {type: string}, description: 'Fields of the subscription, such as target.name. Present if subscription is true. A reload keeps pauseOn, pauseAfterSeconds, acknowledgeOn and burst unless it removes their policy.'}
-        archive: {type: boolean, const: true, description: 'Present if a copy= of this node names the queue, and its declaration has no push=, retry= or dead_letter='}
+            settings: {type: array, items: {type: string}, description: 'The fields that the next reload restores, such as `["retentionSeconds", "redrivePolicy"]`. `redrivePolicy.onExpiry` is listed separately.'}
+            subscription: {type: boolean, description: "Whether `push=` declares the queue's subscription"}
+            subscriptionSettings: {type: array, items: {type: string}, description: 'With `push=`, the subscription''s fields that the next reload restores, such as `["target.name", "retryPolicy"]`. A reload keeps `pauseOn`, `pauseAfterSeconds`, `acknowledgeOn` and `burst` unless it removes their policy.'}
+        archive: {type: boolean, const: true, description: '`true` for an [archive](docs/guides/replay.md): a `copy=` of the responding node names the queue, and its declaration has no `push=`, `retry=` or `dead_letter=`. Otherwise absent.'}
         createdAt: {$ref: '#/components/schemas/Timestamp'}
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
         counts:
           type: object
           required: [visible, inFlight, retrying, delayed, deadLetterSource, oldestMessageAgeSeconds, approximateBytes, approximateDiskBytes]
           properties:
-            visible: {$ref: '#/components/schemas/Count'}
-            inFlight: {$ref: '#/components/schemas/Count'}
-            running: {$ref: '#/components/schemas/Count', description: The part of inFlight that does not wait for a retry}
-            retrying: {$ref: '#/components/schemas/Count', description: The part of inFlight that waits for a retry}
-            delayed: {$ref: '#/components/schemas/Count'}
-            deadLetterSource: {$ref: '#/components/schemas/Count'}
-            oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count'}
-            approximateBytes: {$ref: '#/components/schemas/Count'}
-            approximateDiskBytes: {$ref: '#/components/schemas/Count', description: 'The size of the backlog folders that have files of this queue. Queues that share a folder each report it, and it can lag by 20 seconds.'}
+            visible: {$ref: '#/components/schemas/Count', description: 'Messages that are [ready to be received](docs/concepts.md#message-states), including those that wait for their group'}
+            inFlight: {$ref: '#/components/schemas/Count', description: 'Messages that are running or retrying'}
+            running: {$ref: '#/components/schemas/Count', description: 'The part of `inFlight` that does not wait for a retry'}
+            retrying: {$ref: '#/components/schemas/Count', description: 'The part of `inFlight` that waits for a retry'}
+            delayed: {$ref: '#/components/schemas/Count', description: 'Messages that are not due yet'}
+            deadLetterSource: {$ref: '#/components/schemas/Count', description: 'How many queues dead-letter to this one'}
+            oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count', description: 'The age of the oldest message, or 0. A scheduled message counts from its due time. In a fair queue, its age is an estimate, which can be too high while 20 or more groups wait.'}
+            approximateBytes: {$ref: '#/components/schemas/Count', description: "The queue's size in Redis"}
+            approximateDiskBytes: {$ref: '#/components/schemas/Count', description: 'The size of the [backlog folders](docs/operate/backlog.md) that have files of this queue. Queues that share a folder each report it, and it can lag by 20 seconds.'}
         totals:
           type: object
           description: Since the queue was created or purged. Redrives and deletes by id are in none of these totals.
           required: [sent, acknowledged, expired, deadLettered, failedAttempts]
           properties:
-            sent: {$ref: '#/components/schemas/Count'}
-            acknowledged: {$ref: '#/components/schemas/Count'}
-            expired: {$ref: '#/components/schemas/Count'}
-            deadLettered: {$ref: '#/components/schemas/Count'}
-            failedAttempts: {$ref: '#/components/schemas/Count', description: Deliveries that failed. Postponements do not count.}
-        lastExpiredAt: {$ref: '#/components/schemas/Timestamp'}
-        backlogChangePerMinute: {type: number, description: Absent if it is unknown}
+            sent: {$ref: '#/components/schemas/Count', description: 'Messages sent or moved here'}
+            acknowledged: {$ref: '#/components/schemas/Count', description: 'Messages acknowledged'}
+            expired: {$ref: '#/components/schemas/Count', description: 'Messages deleted at expiry'}
+            deadLettered: {$ref: '#/components/schemas/Count', description: 'Messages moved to the dead-letter queue'}
+            failedAttempts: {$ref: '#/components/schemas/Count', description: 'Deliveries that failed or timed out. Postponements do not count.'}
+        lastExpiredAt: {$ref: '#/components/schemas/Timestamp', description: 'When a message last expired, if one has'}
+        backlogChangePerMinute: {type: number, description: 'The recent change in visible and in-flight messages, if it is known'}
         problems: {$ref: '#/components/schemas/Problems'}
-        deliveriesChecked: {type: boolean, description: 'Present and false if the credential lacks queues.subscriptions.list'}
+        deliveriesChecked: {type: boolean, description: '`false` if `problems` omits those of push deliveries, because the credential lacks `queues.subscriptions.list`. Otherwise absent.'}
         subscription:
           type: [object, 'null']
           required: [subscription, state, status]
@@ -1175,7 +1276,7 @@ components:
       type: object
       required: [stepSeconds, points]
       properties:
-        stepSeconds: {type: integer, enum: [60, 3600]}
+        stepSeconds: {type: integer, enum: [60, 3600], description: '60 for `range=3h` (the default), or 3,600 for `range=7d`'}
         points:
           type: array
           description: >-
@@ -1204,15 +1305,15 @@ components:
       type: object
       required: [body]
       properties:
-        body: {type: string, minLength: 1}
-        attributes: {type: object, maxProperties: 10, additionalProperties: {type: string, maxLength: 1024}}
-        delaySeconds: {type: integer, minimum: 0, maximum: 34560000, description: "Less than the queue's retentionSeconds; above 900, by at least 60. Standard queues only."}
-        deliverAt: {type: string, format: date-time, description: Instead of delaySeconds. At least 60 seconds before the message expires. Standard queues only.}
-        groupId: {type: string, minLength: 1, maxLength: 128, description: Required in FIFO queues. Allowed in standard queues with fairGroups}
-        deduplicationId: {type: string, minLength: 1, maxLength: 128, description: Needs a FIFO queue or deduplicationWindowSeconds. Not with key.}
-        key: {$ref: '#/components/schemas/JobKey'}
-        ifExists: {type: string, enum: [replace, keep, keepUnfinished], description: 'With key: what happens to its unreceived message. keepUnfinished also keeps a running or retrying one. The default, replace, also needs the permission queues.messages.delete.'}
-        priority: {type: integer, minimum: 0, maximum: 9, description: 'The highest is received first. A value above 0 needs a queue with priorities, excludes groupId, and is stored as the attribute ezgh.priority. Default: 0'}
+        body: {type: string, minLength: 1, description: "Not empty, and at most the queue's `maxMessageBytes` after JSON decoding"}
+        attributes: {type: object, maxProperties: 10, additionalProperties: {type: string, maxLength: 1024}, description: 'Strings of at most 1,024 bytes. Names match `[A-Za-z0-9_.-]{1,128}` and must not start with `ezgh.`.'}
+        delaySeconds: {type: integer, minimum: 0, maximum: 34560000, description: "Seconds until the message is [due](docs/jobs/scheduling.md#run-a-job-later). Must be less than the retention; above 900, by at least 60. Standard queues only. Default: the queue's delay"}
+        deliverAt: {type: string, format: date-time, description: 'Instead of `delaySeconds`, and at least 60 seconds before the message expires. A past time means now. Standard queues only.', x-values: 'An RFC 3339 timestamp, with any offset'}
+        groupId: {type: string, minLength: 1, maxLength: 128, description: 'Required in a FIFO queue. A standard queue needs [`fairGroups`](docs/jobs/tenants.md).', x-values: '1 to 128 printable ASCII characters'}
+        deduplicationId: {type: string, minLength: 1, maxLength: 128, description: '[Usually required](docs/jobs/ordering.md) in a FIFO queue. A standard queue needs a [deduplication window](docs/jobs/duplicates.md#deduplicate-by-id-or-content).', x-values: '1 to 128 printable ASCII characters'}
+        key: {$ref: '#/components/schemas/JobKey', description: 'A [job key](docs/jobs/keys.md). Not with `deduplicationId`. Standard queues only.', x-values: '1 to 128 printable ASCII characters'}
+        ifExists: {type: string, enum: [replace, keep, keepUnfinished], description: 'With `key`: [what happens](docs/jobs/keys.md#keep-a-job-unique-until-it-has-finished) to its unreceived message. `keepUnfinished` also keeps a running or retrying one. `replace` also needs `queues.messages.delete`. Default: replace'}
+        priority: {type: integer, minimum: 0, maximum: 9, description: 'The highest is received first. A value above 0 needs a standard queue with [`priorities`](docs/jobs/ordering.md#priorities), excludes `groupId`, and is stored as the attribute `ezgh.priority`. Default: 0'}
 
     SendRequest:
       oneOf:
@@ -1261,9 +1362,9 @@ components:
             required: [messageId]
             properties:
               messageId: {$ref: '#/components/schemas/Uuid'}
-              seq: {type: string, pattern: '^\d+$', description: FIFO queues only}
-              duplicate: {type: boolean}
-              replaced: {type: boolean, description: The earlier message with this key was deleted}
+              seq: {type: string, pattern: '^\d+$', description: 'The sequence number, in a FIFO queue'}
+              duplicate: {type: boolean, description: '`true` if the message was a duplicate. `messageId` is then that of the first one.'}
+              replaced: {type: boolean, description: '`true` if it replaced the earlier message with its `key`. `messageId` is new.'}
 
     Message:
       type: object
@@ -1271,28 +1372,30 @@ components:
       properties:
         messageId: {$ref: '#/components/schemas/Uuid'}
         body: {type: string}
-        bodyLost: {type: boolean, const: true, description: 'Peek and GetMessage, if the stored body and attributes are missing or damaged. The body is then empty.'}
+        bodyLost: {type: boolean, const: true, description: "In peek and get: `true` if the message's [file on disk](docs/operate/backlog.md#a-missing-or-damaged-file) is missing or damaged. The body is then empty."}
         attributes:
           type: object
           description: >-
-            In a standard queue, a message's group is ezgh.groupId, and its job key is ezgh.key. A schedule's messages have ezgh.schedule and ezgh.scheduledFor.
+            The sender's attributes, and the server's `ezgh.*` ones. In a standard queue, a message's group is `ezgh.groupId`, and its job key is `ezgh.key`.
+
+            A schedule's messages have ezgh.schedule and ezgh.scheduledFor.
             Dead letters gain ezgh.deadLetterReason, ezgh.deadLetterSourceQueue, ezgh.deadLetterReceiveCount and ezgh.deadLetteredAt.
-            A request from queues_enqueue has the attributes in directives.md, read as Latin-1, and can also have ezgh.deduplicationId,
+            A request from queues_enqueue has the attributes in docs/directives.md, read as Latin-1, and can also have ezgh.deduplicationId,
             ezgh.headerNames (the original spelling of names that were not in lowercase, separated by commas),
             ezgh.headerLines (Name:length for each line of a repeated header, whose lines are joined in ezgh.header.NAME),
             and the opaque ezgh.proof, ezgh.template and ezgh.reply.
           additionalProperties: {type: string}
         sentAt: {$ref: '#/components/schemas/Timestamp'}
-        deliverAt: {type: string, format: date-time, description: Only while the message is delayed}
-        nextAttemptAt: {type: string, format: date-time, description: 'Peek and GetMessage, while the message waits for a retry'}
-        lastFailure: {type: string, description: 'Peek and GetMessage, if the message has failed: "worker: REASON", "body_lost: CAUSE", "body_unreadable: CAUSE", or the class and status of a push failure'}
-        stack: {$ref: '#/components/schemas/FailureStack'}
-        progress: {type: integer, minimum: 0, maximum: 100, description: 'Peek and GetMessage, if it was reported since the last receive'}
-        firstReceivedAt: {type: [string, 'null'], format: date-time, description: Absent in webhooks}
-        receiveCount: {$ref: '#/components/schemas/Count'}
-        groupId: {type: string, description: FIFO queues only}
-        seq: {type: string, pattern: '^\d+$', description: FIFO queues only}
-        state: {type: string, enum: [visible, inFlight, delayed], description: GetMessage only}
+        deliverAt: {type: string, format: date-time, description: 'The due time, while the message is delayed'}
+        nextAttemptAt: {type: string, format: date-time, description: 'In peek and get, while the message waits for a retry'}
+        lastFailure: {type: string, description: 'In peek and get, if the message has failed: `worker: REASON`, `body_lost: CAUSE`, `body_unreadable: CAUSE`, or the class and status of a push failure'}
+        stack: {$ref: '#/components/schemas/FailureStack', description: 'Only in a get: where the last attempt failed'}
+        progress: {type: integer, minimum: 0, maximum: 100, description: 'In peek and get, if a worker has reported any since the last receive'}
+        firstReceivedAt: {type: [string, 'null'], format: date-time, description: 'Null before the first receive. Absent in push deliveries.'}
+        receiveCount: {$ref: '#/components/schemas/Count', description: 'Counts both receives and push deliveries'}
+        groupId: {type: string, description: 'The message group, in a FIFO queue'}
+        seq: {type: string, pattern: '^\d+$', description: 'The sequence number, in a FIFO queue'}
+        state: {type: string, enum: [visible, inFlight, delayed], description: 'Only in a get: `visible`, `inFlight` or `delayed`'}
 
     FinishedJob:
       type: object
@@ -1305,7 +1408,7 @@ components:
         finishedAt: {$ref: '#/components/schemas/Timestamp'}
         receiveCount: {$ref: '#/components/schemas/Count'}
         lastFailure: {type: string, description: The ezgh.deadLetterReason of a dead-lettered job}
-        stack: {$ref: '#/components/schemas/FailureStack'}
+        stack: {$ref: '#/components/schemas/FailureStack', description: 'Only in a get: where the last attempt failed'}
         body: {type: string, description: 'With finishedBodies, of an acknowledged job'}
         runMilliseconds: {type: integer, minimum: 0, description: 'The duration of the last attempt, if it was acknowledged or a worker reported its failure'}
         reply:
@@ -1333,10 +1436,10 @@ components:
     ReceiveRequest:
       type: object
       properties:
-        maxMessages: {type: integer, minimum: 1, maximum: 10, description: 'Default: 1'}
-        waitSeconds: {type: integer, minimum: 0, maximum: 20}
-        visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
-        ack: {type: array, maxItems: 10, items: {type: string}, description: Receipt handles of this queue to acknowledge first}
+        maxMessages: {type: integer, minimum: 1, maximum: 10, description: 'The most messages to return. Default: 1'}
+        waitSeconds: {type: integer, minimum: 0, maximum: 20, description: "Above 0, the request is a *long poll*, which returns as soon as a message is visible. Default: the queue's `receiveWaitSeconds`"}
+        visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout', description: "How long the messages are hidden from other consumers. Default: the queue's setting"}
+        ack: {type: array, maxItems: 10, items: {type: string}, description: 'Receipt handles of this queue to [acknowledge first](docs/api/queues.md#acknowledge-in-a-receive)'}
 
     ReceiveResult:
       type: object
@@ -1344,12 +1447,15 @@ components:
       properties:
         messages:
           type: array
+          description: >-
+            Empty if the wait ends without a message, nginx reloads, or the queue is paused or at its [rate
+            limit](docs/api/queues.md#rate-limit) or [in-flight limit](docs/limits.md#in-flight-messages)
           items:
             allOf: [{$ref: '#/components/schemas/Message'}]
             required: [receiptHandle]
             properties: {receiptHandle: {type: string}}
-        ackResults: {type: array, items: {$ref: '#/components/schemas/ReceiptResult'}}
-        keepsFinished: {type: boolean, const: true, description: Present if there are messages and the queue has finishedRetentionSeconds}
+        ackResults: {type: array, items: {$ref: '#/components/schemas/ReceiptResult'}, description: 'One [result](docs/api/queues.md#results) for each handle in `ack`'}
+        keepsFinished: {type: boolean, const: true, description: '`true` if there are messages and the queue keeps [finished jobs](docs/jobs/results.md). Otherwise absent.'}
 
     AckRequest:
       type: object
@@ -1370,12 +1476,12 @@ components:
             required: [receiptHandle]
             description: 'visibilityTimeoutSeconds is required, unless the entry has reason or attempted. Its default is then 0'
             properties:
-              receiptHandle: {type: string}
-              visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout'}
+              receiptHandle: {type: string, description: 'From the receive'}
+              visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout', description: 'The new timeout, counted from now, and capped at 12 hours after the receive. 0 releases the message, which uses the attempt. Default: 0 with `reason` or `attempted`, otherwise required'}
               reason: {$ref: '#/components/schemas/FailureReason'}
               stack: {$ref: '#/components/schemas/FailureStack'}
-              attempted: {type: boolean, description: 'False ends the delivery without using a receive or counting a failure'}
-              progress: {type: integer, minimum: 0, maximum: 100, description: 'A percentage. Not with a reason, or if attempted is false'}
+              attempted: {type: boolean, description: '`false` [returns a job that did not run](docs/jobs/worker.md#shut-down-a-worker). That uses no attempt and counts no failure, even with a `reason`. Default: true'}
+              progress: {type: integer, minimum: 0, maximum: 100, description: '[Reports progress](docs/jobs/results.md#report-progress) as a percentage. Not with a `reason` or `"attempted": false`.'}
 
     DeadLetterRequest:
       type: object
@@ -1409,19 +1515,19 @@ components:
             type: object
             required: [receiptHandle, status]
             properties:
-              receiptHandle: {type: string}
-              status: {type: integer, minimum: 200, maximum: 599}
-              headers: {type: object, maxProperties: 16, additionalProperties: {type: string}}
-              body: {type: string}
-              bodyEncoding: {type: string, enum: [base64]}
+              receiptHandle: {type: string, description: 'From this API or from SQS'}
+              status: {type: integer, minimum: 200, maximum: 599, description: 'Every status acknowledges the message.'}
+              headers: {type: object, maxProperties: 16, additionalProperties: {type: string}, description: 'At most 4 KiB in all. Connection headers, `Content-Length`, `Date`, `Server` and `X-Accel-*` get 400.'}
+              body: {type: string, description: "At most the queue's `maxMessageBytes`, once decoded. It must be empty with 204 or 304. Default: empty"}
+              bodyEncoding: {type: string, enum: [base64], description: 'Set it if `body` is encoded. Default: UTF-8 text'}
 
     FailureReason:
       type: string
-      description: Why the delivery failed. Its first 1,024 bytes appear in lastFailure and ezgh.deadLetterReason.
+      description: '[Reports a failure](docs/jobs/retries.md). Its first 1,024 bytes appear in `lastFailure` and `ezgh.deadLetterReason`.'
 
     FailureStack:
       type: string
-      description: Where the job failed. A report needs a reason with it, and both are cut to 1,900 bytes together. Only GetMessage returns it.
+      description: '[Where the job failed](docs/jobs/retries.md#find-the-cause). It needs a `reason`, and is cut so that both take at most 1,900 bytes.'
 
     ReceiptResults:
       type: object
@@ -1434,13 +1540,20 @@ components:
       description: Either ok or error
       properties:
         ok: {type: boolean}
-        error: {type: string, enum: [receipt_handle_stale, receipt_handle_invalid, no_dead_letter_queue, reply_too_large]}
+        error:
+          type: string
+          enum: [receipt_handle_stale, receipt_handle_invalid, no_dead_letter_queue, reply_too_large]
+          x-enumDescriptions:
+            receipt_handle_stale: 'The message was received again, or has left the queue.'
+            receipt_handle_invalid: 'The handle is malformed, or no configured secret verifies it.'
+            no_dead_letter_queue: 'The queue has no `redrivePolicy`, so the message stays in flight.'
+            reply_too_large: "The reply's body exceeds the queue's `maxMessageBytes`, so the message stays in flight."
 
     RedriveRequest:
       type: object
       properties:
-        destinationQueueId: {$ref: '#/components/schemas/QueueReference'}
-        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}}
+        destinationQueueId: {$ref: '#/components/schemas/QueueReference', description: "A queue of the same kind. The credential needs `queues.redrive` there too. Default: each message's source queue"}
+        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}, description: "The messages to move. The response's `failed` lists those that did not move. Default: up to 1,000 visible messages"}
 
     RedriveResult:
       type: object
@@ -1461,16 +1574,17 @@ components:
     RunNowRequest:
       type: object
       properties:
-        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}}
+        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}, description: "The messages to make due, including a standard queue's delayed and scheduled ones. Default: up to 1,000 waiting retries"}
 
     RunNowResult:
       type: object
       required: [due, remaining, failed]
       properties:
-        due: {$ref: '#/components/schemas/Count'}
-        remaining: {$ref: '#/components/schemas/Count'}
+        due: {$ref: '#/components/schemas/Count', description: 'The number of messages that were made due'}
+        remaining: {$ref: '#/components/schemas/Count', description: 'The retries that still wait, counted up to 10,000. To run them all, repeat the request while it is above 0.'}
         failed:
           type: array
+          description: 'Each named message that was not made due, with the `error` `message_not_waiting` or `message_not_found`'
           items:
             type: object
             required: [messageId, error]
@@ -1489,10 +1603,11 @@ components:
       type: object
       required: [deleted, remaining, failed]
       properties:
-        deleted: {$ref: '#/components/schemas/Count'}
-        remaining: {$ref: '#/components/schemas/Count'}
+        deleted: {$ref: '#/components/schemas/Count', description: 'The number of deleted messages'}
+        remaining: {$ref: '#/components/schemas/Count', description: 'The number of visible messages in the queue'}
         failed:
           type: array
+          description: 'Each `messageId` or `key` that was not deleted, with the `error` `message_not_found` or, for a key, `message_already_received`'
           items:
             type: object
             description: In a delete by keys, an entry has key. It has messageId only with message_already_received, which names the key's newest received message, even if its unreceived message was deleted.
@@ -1506,20 +1621,25 @@ components:
 
     SubscriptionSettings:
       type: object
+      description: The defaults apply to a new subscription. An update keeps the omitted fields.
       properties:
         target:
           type: object
           description: Has url for the kind https, or name for the kind location
           properties:
-            kind: {type: string, enum: [https, location]}
-            url: {type: string, maxLength: 2048}
-            name: {type: string}
-            format: {type: string, enum: [batch, raw], description: 'Default: batch, which responses omit. raw sends one message body per request and sets batchSize to 1.'}
-            timeoutSeconds: {type: integer, minimum: 1, maximum: 60, description: "During a delivery, messages stay hidden for this time plus 30 seconds, or for the queue's visibility timeout if that is longer."}
+            kind: {type: string, enum: [https, location], description: '`https` with `target.url`, or `location` with `target.name`. An update can change it. Default: implied'}
+            url: {type: string, maxLength: 2048, description: 'The [endpoint](docs/api/queues.md#endpoints). Required without `target.name`.', x-names: {queuectl: --url}}
+            name: {type: string, description: 'Instead of a URL: a [`queues_push_target`](docs/directives.md#queues_push_target) for this queue', x-names: {nginx: push=, queuectl: --location}}
+            format: {type: string, enum: [batch, raw], description: "[`raw`](docs/api/queues.md#raw-deliveries) sends one message's body per request. Responses omit the default. Default: batch", x-names: {queuectl: --format}}
+            timeoutSeconds: {type: integer, minimum: 1, maximum: 60, description: 'From the DNS lookup to the last response byte. Default: 30', x-names: {nginx: push_timeout=, queuectl: --delivery-timeout}}
             headers:
               type: object
               writeOnly: true
+              x-values: Up to 16 headers, 4 KiB in all
+              x-names: {queuectl: --headers-file}
               description: >-
+                [Custom headers](docs/api/queues.md#custom-headers) for each delivery. Values are encrypted at rest, and responses list only `target.headerNames`.
+
                 Names have letters, digits, - and _. Values are non-empty printable ASCII. These names get 400: the signature and
                 delivery headers, Accept-Encoding, Connection, Content-Encoding, Content-Length, Expect, Host, Keep-Alive,
                 Proxy, Proxy-Connection, TE, Trailer, Transfer-Encoding and Upgrade. Content-Type and User-Agent need the format raw.
@@ -1529,53 +1649,70 @@ components:
               type: [object, 'null']
               maxProperties: 16
               description: >-
-                Maps a header name to the message attribute that supplies its value. Needs the format raw. Header names follow the rules of
-                headers, but webhook-id is allowed. A header is omitted if its attribute is missing, is empty or has a control character.
-                An update replaces all entries; null removes them.
+                [Maps header names to attribute names](docs/api/queues.md#attribute-headers), as in `{"X-Acme-Event": "type"}`. A header is
+                omitted if its attribute is missing, is empty or has a control character. Needs the format `raw`.
+
+                Header names follow the rules of headers, but webhook-id is allowed. An update replaces all entries; null removes them.
+              x-names: {queuectl: --attribute-header}
               additionalProperties: {type: string}
             signature:
               type: [object, 'null']
-              description: A signature in the sender's own format. Needs the format raw. An update replaces it together with its secret; null removes it.
+              description: >-
+                A [signature in your own format](docs/api/queues.md#custom-signature). Needs the format `raw`.
+
+                An update replaces it together with its secret; null removes it.
               required: [name]
               properties:
-                name: {type: string, description: A queues_signature without secret_file=}
-                secret: {type: string, writeOnly: true, minLength: 1, maxLength: 256, description: "1 to 256 bytes. Only the scheme svix may omit it, and then uses the subscription's signing secrets."}
+                name: {type: string, description: 'A [`queues_signature` for sending](docs/directives.md#signatures-for-sending), which has no `secret_file=`', x-names: {queuectl: --signature}}
+                secret: {type: string, writeOnly: true, minLength: 1, maxLength: 256, description: "The signature's `key=` interprets it. It is encrypted, and never returned. Required, except with the scheme `svix` and its default `key=`: the subscription's active signing secrets then sign.", x-values: '1 to 256 bytes without control characters', x-names: {queuectl: --signature-secret-file}}
         reportQueueId:
           type: [string, 'null']
           description: >-
-            The name or id of another standard queue of the project, which gets a DeliveryReport for each attempt. Responses have its id.
-            Needs the format raw, and queues.messages.send on that queue. null removes it.
-        batchSize: {type: integer, minimum: 1, maximum: 10}
-        maxConcurrency: {type: integer, minimum: 1, maximum: 100}
+            Another standard queue of the project, which gets a [report](docs/api/queues.md#reports) of each attempt. Needs the format
+            `raw`, and `queues.messages.send` on that queue.
+
+            Requests give its name or id, and responses have its id. null removes it.
+          x-values: 'Queue name or id'
+          x-names: {queuectl: --report-queue}
+        batchSize: {type: integer, minimum: 1, maximum: 10, description: 'Messages per delivery. Always 1 with the format `raw`. Default: 10', x-names: {nginx: batch_size=, queuectl: --batch-size}}
+        maxConcurrency: {type: integer, minimum: 1, maximum: 100, description: 'Concurrent deliveries. Default: 10', x-names: {nginx: max_concurrency=, queuectl: --max-concurrency}}
         retryPolicy:
           type: [object, 'null']
-          description: An update replaces the whole policy; null removes it
+          description: >-
+            How failed deliveries are [retried](docs/api/queues.md#retries).
+
+            An update replaces the whole policy; null removes it.
           required: [delaysSeconds]
           properties:
-            delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: The last delay repeats, items: {type: integer, minimum: 1, maximum: 86400}}
-            pauseOn: {type: array, maxItems: 10, description: HTTP statuses that pause the subscription, items: {type: integer, minimum: 300, maximum: 599}}
-            acknowledgeOn: {type: array, maxItems: 10, description: HTTP statuses that count as a 2xx does. None may also be in pauseOn., items: {type: integer, minimum: 300, maximum: 499, not: {enum: [408, 429]}}}
-            pauseAfterSeconds: {type: integer, minimum: 60, maximum: 1209600, description: A delivery that fails at least this long after status.failingSince pauses the subscription}
+            delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: 'The delay after each failed attempt. The last one repeats.', x-names: {nginx: retry=, queuectl: --retry}, items: {type: integer, minimum: 1, maximum: 86400}}
+            pauseOn: {type: array, maxItems: 10, description: 'A response with one of these statuses fails the attempt, and pauses the subscription until you resume it.', x-names: {queuectl: --pause-on}, items: {type: integer, minimum: 300, maximum: 599}}
+            acknowledgeOn: {type: array, maxItems: 10, description: "These statuses count as a 2xx does, and a report has the real `status`. 408, 429 and those in `pauseOn` are not allowed. A rejection by a push target's `limit_req` or `limit_conn` is never acknowledged.", x-names: {queuectl: --acknowledge-on}, items: {type: integer, minimum: 300, maximum: 499, not: {enum: [408, 429]}}}
+            pauseAfterSeconds: {type: integer, minimum: 60, maximum: 1209600, description: 'A delivery that fails at least this long after [`failingSince`](docs/api/queues.md#status) pauses the subscription until you resume it. With long delays and few messages, that delivery can come much later.', x-names: {queuectl: --pause-after}}
         rateLimit:
           type: [object, 'null']
-          description: An update replaces the whole limit; null removes it
+          description: >-
+            [Limits the requests](docs/api/queues.md#delivery-rate-limit) to the target.
+
+            An update replaces the whole limit; null removes it.
           required: [requests]
           properties:
-            requests: {type: integer, minimum: 1, maximum: 1000000}
-            periodSeconds: {type: integer, minimum: 1, maximum: 604800, description: 'Default: 1'}
-            burst: {type: integer, minimum: 1, maximum: 10000, description: 'Default: 1'}
+            requests: {type: integer, minimum: 1, maximum: 1000000, description: 'Requests per period, including retries', x-names: {nginx: push_rate=, queuectl: --rate}}
+            periodSeconds: {type: integer, minimum: 1, maximum: 604800, description: 'The length of the period. Default: 1', x-names: {nginx: push_rate=, queuectl: --rate}}
+            burst: {type: integer, minimum: 1, maximum: 10000, description: 'An idle subscription saves up to this many requests, which it can send together. Default: 1', x-names: {queuectl: --burst}}
 
     ExistingSigningSecret:
       type: string
-      description: 'whsec_, followed by 24 to 64 bytes in base64 or base64url, with or without padding. Default: a random secret.'
+      description: >-
+        An [existing secret](docs/api/queues.md#keep-an-existing-secret): `whsec_`, followed by 24 to 64 bytes in base64 or base64url, with
+        or without padding. Only in a creation or rotation. Default: generated
 
     NewSubscription:
       allOf: [{$ref: '#/components/schemas/SubscriptionSettings'}]
       type: object
       required: [queueId, target]
       properties:
-        queueId: {$ref: '#/components/schemas/QueueReference'}
-        state: {$ref: '#/components/schemas/SubscriptionState'}
+        queueId: {$ref: '#/components/schemas/QueueReference', description: 'Immutable. Permissions apply to this queue.'}
+        state: {$ref: '#/components/schemas/SubscriptionState', description: 'To change it later, use pause and resume. Default: active'}
         signingSecret: {$ref: '#/components/schemas/ExistingSigningSecret'}
 
     Subscription:
@@ -1591,29 +1728,32 @@ components:
         status: {$ref: '#/components/schemas/SubscriptionStatus'}
         createdAt: {$ref: '#/components/schemas/Timestamp'}
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
-        unwrap: {type: boolean, const: true, description: "Present if the target has unwrap on this node. Each delivery is then one original request, not a batch."}
-        warning: {type: string, description: 'Present if messages would expire before their last retry, if the queue has a rateLimit, or if only the queue has a retryPolicy'}
-        problems: {$ref: '#/components/schemas/Problems', description: 'Only from get, and only with a reportQueueId'}
-        signingSecret: {type: [string, 'null'], description: Only from create and rotate-secret; null for a repeated Idempotency-Key}
+        unwrap: {type: boolean, const: true, description: '`true` if the target has [`unwrap`](docs/directives.md#queues_push_target) on the responding node, so each delivery is one original request instead of a batch. Otherwise absent.'}
+        warning: {type: string, description: 'Present if reports are dropped, if messages would expire before their last retry, if the queue has a `rateLimit`, or if only the queue has a `retryPolicy`'}
+        problems: {$ref: '#/components/schemas/Problems', description: 'Only in a get, and only with a report queue: the [problems](docs/monitoring.md#problems) `deliveries_failing`, `subscription_paused` and `reports_dropped`'}
+        signingSecret: {type: [string, 'null'], description: 'Only after a creation or rotation. Null for a repeated `Idempotency-Key`.'}
         standardWebhooksSecret: {type: [string, 'null'], description: 'The same key in padded base64, for Standard Webhooks libraries'}
 
     SubscriptionStatus:
       type: object
       required: [health, lastError, lastSuccessAt]
       properties:
-        health: {type: string, enum: [healthy, failing]}
+        health: {type: string, enum: [healthy, failing], description: '`failing` from a failed delivery until the next success, otherwise `healthy`. A 2xx that fails every message is a failure.'}
         lastError:
           type: [object, 'null']
+          description: >-
+            Null, or `at`, the [`class`](docs/troubleshooting.md#failed-push-deliveries), any HTTP `status`, and a `message` of up to 200
+            characters
           required: [at, class, message]
           properties:
             at: {$ref: '#/components/schemas/Timestamp'}
             class: {$ref: '#/components/schemas/DeliveryErrorClass'}
             status: {type: integer}
             message: {type: string, maxLength: 200}
-        lastSuccessAt: {type: [string, 'null'], format: date-time}
-        nextAttemptAt: {type: string, format: date-time, description: 'Present while the rate limit, retry policy or circuit breaker delays the next request; not in queue lists'}
-        failingSince: {type: string, format: date-time, description: 'When the current series of failed deliveries began; not in queue lists'}
-        pausedBy: {type: string, enum: [request, pauseOn, pauseAfterSeconds], description: 'Present while the subscription is paused; not in queue lists'}
+        lastSuccessAt: {type: [string, 'null'], format: date-time, description: 'Null, or a timestamp'}
+        nextAttemptAt: {type: string, format: date-time, description: 'When the next request is due. Present only while the rate limit, retry policy or circuit breaker delays an active subscription. Not in queue lists.'}
+        failingSince: {type: string, format: date-time, description: 'When the current series of failed deliveries began. Absent without one, and in queue lists.'}
+        pausedBy: {type: string, enum: [request, pauseOn, pauseAfterSeconds], description: '`request`, `pauseOn` or `pauseAfterSeconds`. Present only while paused. Not in queue lists.'}
 
     SubscriptionPage:
       type: object
@@ -1638,19 +1778,19 @@ components:
       description: The JSON body of a message in a subscription's report queue. That message has the attribute ezgh.report, which a send cannot set.
       required: [subscription, queue, messageId, deliveryId, receiveCount, attributes, at, durationMilliseconds, delivered]
       properties:
-        subscription: {$ref: '#/components/schemas/SubscriptionShortId'}
-        queue: {$ref: '#/components/schemas/QueueShortId'}
-        messageId: {$ref: '#/components/schemas/Uuid'}
-        deliveryId: {$ref: '#/components/schemas/Uuid'}
-        receiveCount: {type: integer}
-        attributes: {type: object, description: "The event's attributes, except those that begin with ezgh.", additionalProperties: {type: string}}
-        at: {$ref: '#/components/schemas/Timestamp'}
-        durationMilliseconds: {type: integer, minimum: 0}
-        delivered: {type: boolean}
-        status: {type: integer, description: Present if the endpoint responded}
+        subscription: {$ref: '#/components/schemas/SubscriptionShortId', description: "The subscription's short id"}
+        queue: {$ref: '#/components/schemas/QueueShortId', description: "The short id of the event's queue"}
+        messageId: {$ref: '#/components/schemas/Uuid', description: "The event's message id"}
+        deliveryId: {$ref: '#/components/schemas/Uuid', description: "The attempt's id"}
+        receiveCount: {type: integer, description: "The event's receive count in this attempt"}
+        attributes: {type: object, description: "The event's attributes, except `ezgh.` ones", additionalProperties: {type: string}}
+        at: {$ref: '#/components/schemas/Timestamp', description: "The attempt's start"}
+        durationMilliseconds: {type: integer, minimum: 0, description: "The attempt's duration"}
+        delivered: {type: boolean, description: '`true` or `false`'}
+        status: {type: integer, description: 'The HTTP status, if the endpoint responded'}
         error:
           type: object
-          description: Present after a failure
+          description: 'Present after a failure: `class` and `message`, as in [`lastError`](docs/api/queues.md#status)'
           required: [class, message]
           properties:
             class: {$ref: '#/components/schemas/DeliveryErrorClass'}

@@ -7,6 +7,7 @@ use strict;
 use warnings;
 
 use Digest::SHA 'sha256_hex';
+use List::Util 'uniq';
 use Test::More;
 use Time::HiRes 'time';
 
@@ -210,7 +211,7 @@ is(moved('received', 'pubsub'), 3, 'which is received');
 is($m->look('queues_queue_push_failing{organization="acme",project="shop",queue="gcp.sub.pushed"}'),
    0, 'and is not failing');
 
-my $push_families = $m->families;
+my $push_scrape = $m->{text};
 
 $pubsub->delete('subscriptions', 'pushed');
 $pubsub->ack('mine', $pubsub->pull('mine', 10));
@@ -234,17 +235,27 @@ like($m->{text}, qr/^queues_build_info\{version="[\d.]+",library="ngxq_\w+"\} 1$
 is($m->look('queues_zone_bytes{state="used"}') + $m->look('queues_zone_bytes{state="free"}'),
    1048576, 'the zone');
 
-# all there is: as the documents have it
+# each family of the table is served, with the labels that its row declares
 
 $s->client->get('/gated');
 wait_for { $m->value('queues_backlog_free_bytes') };
 NgxQueues::Metrics::check_format($m->scrape);
 
-my %told = slurp("$NgxQueues::Process::top/docs/monitoring.md")
-    =~ /^\| `(queues_\w+)(?:\{[^}]*\})?` \| (counter|gauge|histogram) \|/mg;
+my %declared = slurp("$NgxQueues::Process::top/docs/metrics.md")
+    =~ /^\| `(queues_\w+)\{?([\w,]*)/mg;
+my %served;
 
-is_deeply({ %$push_families, %{ $m->families } }, \%told,
-          'families are those of docs/monitoring.md');
+for my $family (split /^# TYPE /m, $push_scrape . $m->{text}) {
+    my ($name) = $family =~ /\A(\w+)/ or next;
+
+    $served{$name} = [ uniq grep { $_ ne 'le' } $family =~ /[{,](\w+)="/g ];
+}
+
+# no problem here is a gate's, or minor
+$declared{queues_problem} =~ s/,(?:gate|minor)//g;
+
+is_deeply(\%served, { map { $_ => [ split /,/, $declared{$_} ] } keys %declared },
+          'the families and their labels');
 
 # projects and queues
 

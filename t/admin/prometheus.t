@@ -2,7 +2,7 @@
 
 # What docs/examples/ has for Prometheus and Grafana: the configuration and the
 # alert rules by promtool, with their own tests; of the dashboard each expression.
-# All ask for metrics, and labels of them, that docs/monitoring.md tells of.
+# All ask for metrics, and labels of them, that docs/metrics.md tells of.
 
 use strict;
 use warnings;
@@ -48,6 +48,7 @@ my @names = $alerts =~ /^ *- alert: (\w+)$/mg;
 cmp_ok(scalar @names, '>', 10, 'there are rules');
 is(join(' ', grep { $tests !~ /alertname: $_\n *eval_time: \w+\n *exp_alerts:/ } @names), '',
    'each has a test in which it fires');
+is(scalar(() = $alerts =~ /^ +description: /mg), scalar @names, 'and a next step');
 
 # the dashboard
 
@@ -105,7 +106,7 @@ promtool("its $n expressions", 'check rules dashboard.yml');
 
 my %labels;
 
-for (grep { /^\| `queues_\w/ } split /\n/, slurp('docs/monitoring.md')) {
+for (grep { /^\| `queues_\w/ } split /\n/, slurp('docs/metrics.md')) {
     my ($name, $of, $type) = /^\| `(\w+)(?:\{(.*?)\})?` \| (counter|gauge|histogram) \|/
         or next;
     my %of = map { $_ => 1 } split(/,/, $of // ''), qw(instance job);

@@ -91,12 +91,7 @@ for my $group (@groups) {
 # the man page
 
 my $page = slurp("$top/docs/queuectl.1");
-my $copy = $c->dir . '/queuectl.1';
 
-spurt($copy, $page);
-$c->ok({ seconds => 300, command => [$^X, "$top/t/cli/man_page.pl", $c->binary, $copy] });
-ok(slurp($copy) eq $page, 'man page: matches the help')
-    or diag('run t/cli/man_page.pl build/queuectl docs/queuectl.1');
 is(() = $page =~ /^\.B queuectl /mg, scalar @commands, 'man page: every command');
 is(() = $page =~ /^\.TP\n\.B \\-/mg, @global + map({ @$_ } values %flags),
    'man page: every flag');

@@ -61,7 +61,7 @@ sub check {
     my ($text) = slurp("$top/$file") =~ $section;
     my @missing = grep {
         my $pattern = join '.*', map { quotemeta } split /[*]/;
-        ($text // '') !~ /$pattern/;
+        ($text // '') !~ /$pattern(?!,?\d)/;
     } map { $expected->($_) } @$rows;
 
     ok(!@missing, "$file matches the table")
@@ -103,7 +103,7 @@ is(join(' ', sort grep { !$other{$_} } @fields),
    join(' ', sort map { $_->{field} } @settings), "$lua has no other settings");
 is($fields[12], 'ut', "$lua has new settings after the stored ones");
 
-# queuectl's table also supplies the flags to look for in its documentation
+# queuectl's table also supplies the flags
 
 my $cli = 'src/cli/queues/queuectl_queues.h';
 my %kinds = (seconds => 'SECONDS', bytes => 'BYTES');
@@ -137,11 +137,6 @@ check($cli, $whole, \@in_api, sub {
                    substr(flag($setting), 2), $kind, help($setting);
 });
 
-for my $command (qw/create update/) {
-    check('docs/queuectl.1', qr/^[.]B queuectl queues $command (.*?)^[.]RE/ms,
-          \@in_api, sub { (flag(@_) . " *\n*" . help(@_)) =~ s/-/\\-/gr });
-}
-
 sub boolean { return $_[0] ? 'true' : 'false' }
 
 my $dashboard = 'src/dashboard/62_queue_settings.js';
@@ -163,33 +158,19 @@ my $schemas = slurp("$top/$openapi");
 check($openapi, qr/^    (QueueSettings:.*?)\n\n/ms, \@in_api, sub {
     my ($setting) = @_;
 
-    return "$setting->{json}: {type: boolean" if is_switch($setting);
+    return "$setting->{json}: {type: boolean*Default: " . boolean($setting->{default})
+        if is_switch($setting);
 
     my $type = "{type: integer, minimum: $setting->{min}, "
                . "maximum: $setting->{max}";
+    my $default = 'Default: ' . grouped($setting->{default});
     my ($shared) = $schemas =~ m{^ +$setting->{json}: .*/schemas/(\w+)'}m;
 
     return $shared && $schemas =~ /^    $shared: \Q$type\E[,}]/m
-           ? "$setting->{json}: *$shared" : "$setting->{json}: $type";
+           ? "$setting->{json}: *$shared*$default" : "$setting->{json}: $type,*$default";
 });
 check($openapi, qr/^    Queue:.*?required: \[(.*?)\]/ms, \@in_api,
       sub { $_[0]{json} });
-
-check('docs/api/queues.md', $whole, \@in_api, sub {
-    my ($setting) = @_;
-
-    return sprintf '| `%s` | %s | Boolean |', $setting->{json},
-                   boolean($setting->{default}) if is_switch($setting);
-    return sprintf '| `%s` | %s *| %s to %s', $setting->{json},
-                   map { grouped($setting->{$_}) } qw/default min max/;
-});
-
-check('docs/settings.md', $whole, \@in_api, sub {
-    my ($setting) = @_;
-
-    return sprintf '| `%s` | `%s=` | `%s` | %s |', @{$setting}{qw/json conf/},
-                   flag($setting), $setting->{sqs} ? "`$setting->{sqs}`" : 'None';
-});
 
 # The page has only the differences from AWS: its own attributes, and other defaults.
 
@@ -222,8 +203,8 @@ check('docs/directives.md', qr/^### queues_queue$(.*?)^### /ms,
 # a setting that has no row by one of these titles must be named in its row
 
 my %titles = (visibility => 'Visibility timeout', wait => 'Long poll',
-              retention => 'Retention',
-              delay => 'Delay of a queue, or of an SQS message');
+              retention => 'Retention, including delays and retries',
+              delay => 'Delay of a queue');
 
 check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms,
       [ grep { !is_switch($_) && $_->{list} ne 'OPTION' } @in_api ], sub {

@@ -292,21 +292,10 @@ subtest 'replies that a healthy server does not give' => sub {
     NgxQueues::Process::stop($pid, 'KILL', 10);
 };
 
-subtest 'the docs and alert rules agree with the table' => sub {
+subtest 'the alert rules agree with the table' => sub {
     my $top = $NgxQueues::Process::top;
-    my @table = map { lc } slurp("$top/src/conf/ngx_queues_conf_findings.c")
+    my %level = map { lc } slurp("$top/src/conf/ngx_queues_conf_findings.c")
         =~ /ngx_string\("(\w+)"\), NGX_QUEUES_LEVEL_(\w+)/g;
-    my %level = @table;
-
-    my @listed;
-
-    for my $row (split /\n/, slurp("$top/docs/monitoring.md")) {
-        my ($level) = $row =~ /^\| (error|warn|note|unknown) \|/ or next;
-
-        push @listed, map { ($_, $level) } $row =~ /`(\w+)`/g;
-    }
-
-    is_deeply(\@listed, \@table, 'each check is listed once, with its level');
 
     my $rules = slurp("$top/docs/examples/prometheus/alerts.yml");
     my ($excluded) = $rules =~ /queues_redis_risk\{check!~"(.*?)"/;

@@ -5,7 +5,6 @@ package NgxQueues::Metrics;
 #     my $m = NgxQueues::Metrics->new($client, '/metrics');
 #     my $text = $m->scrape;                         200, or it dies
 #     $m->value('queues_requests_total{operation="GetQueue",status="200"}');
-#     $m->families;                                  { name => type }
 #     $m->is('queues_parked_requests', 2);           within ten seconds
 #     NgxQueues::Metrics::check_format($text);       a test, if promtool is there
 #
@@ -60,12 +59,6 @@ sub is {
     Test::More::diag("$name is $is") if !$found;
 
     return $found || timed_out();
-}
-
-sub families {
-    my ($self) = @_;
-
-    return { $self->{text} =~ /^# TYPE (\S+) (\S+)$/mg };
 }
 
 sub check_format {
