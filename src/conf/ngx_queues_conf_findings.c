@@ -78,6 +78,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "and check its disk, its free space and inodes, and the worker user's "
         "access" },
 
+    /* The nodes' backlog directories have different ids. */
     [NGX_QUEUES_CHECK_BACKLOG_MISMATCH] = {
         ngx_string("backlog_mismatch"), NGX_QUEUES_LEVEL_ERROR,
         "the nodes do not have the same directory, so one cannot read the "
@@ -95,6 +96,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "if it was restored and no other copy is left, run \"queuectl backlog "
         "adopt\"" },
 
+    /* A node that Redis does not know has used the backlog directory. */
     [NGX_QUEUES_CHECK_BACKLOG_FOREIGN] = {
         ngx_string("backlog_foreign"), NGX_QUEUES_LEVEL_ERROR,
         "another deployment uses the directory, or Redis was restored or "
@@ -172,7 +174,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "run \"CONFIG SET maxmemory SIZE\" with about half of the RAM, then "
         "\"CONFIG REWRITE\"" },
 
-    /* Redis is close to its memory limit. */
+    /* Redis uses 80% of maxmemory, or beside a cache, of the queues' share. */
     [NGX_QUEUES_CHECK_MEMORY_HIGH] = {
         ngx_string("memory_high"), NGX_QUEUES_LEVEL_WARN,
         "a full Redis rejects the sends of all its projects",
@@ -223,6 +225,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "restart the missing replica, or add one; if fencing is off, a reload "
         "of nginx makes \"all\" forget a replica that is gone for good" },
 
+    /* A known replica is missing. */
     [NGX_QUEUES_CHECK_MISSING_REPLICA] = {
         ngx_string("missing_replica"), NGX_QUEUES_LEVEL_WARN,
         "a failover to a replica that does not follow the primary loses "
@@ -238,6 +241,10 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "503",
         "check the replica's log, load and network" },
 
+    /*
+     * Redis denies `INFO`, a sentinel denies `SENTINEL MASTER`, or
+     * `queues_redis` lists too few of the sentinels.
+     */
     [NGX_QUEUES_CHECK_FENCING_OFF] = {
         ngx_string("fencing_off"), NGX_QUEUES_LEVEL_WARN,
         "fencing is off, so during a network partition this node can keep "
@@ -254,6 +261,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "restart the missing sentinels, and check that this node reaches "
         "them and that they reach the primary" },
 
+    /* `queues_redis` does not list all sentinels. */
     [NGX_QUEUES_CHECK_UNLISTED_SENTINELS] = {
         ngx_string("unlisted_sentinels"), NGX_QUEUES_LEVEL_WARN,
         "the loss of a replica and one listed sentinel can fence a healthy "
@@ -299,6 +307,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "reject webhook signatures",
         "synchronize the clocks of both machines with NTP" },
 
+    /* Two cluster slots hold keys that all projects share. */
     [NGX_QUEUES_CHECK_GLOBAL_KEYS] = {
         ngx_string("global_keys"), NGX_QUEUES_LEVEL_WARN,
         "slots 297 and 9570 are on one shard, so its outage also affects "
@@ -338,6 +347,10 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "run \"ACL SETUSER USER +spublish +ssubscribe +sunsubscribe &ngxq:*\" "
         "on every Redis server" },
 
+    /*
+     * A removed parameter of `queues_queue` [still
+     * applies](docs/settings.md#remove-a-parameter-or-a-queue).
+     */
     [NGX_QUEUES_CHECK_REMOVED_PARAMETER] = {
         ngx_string("removed_parameter"), NGX_QUEUES_LEVEL_WARN,
         "removing a parameter does not reset its setting",
@@ -359,7 +372,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "if the difference is intended, add \"queues_redis_accept "
         "config_mismatch;\"" },
 
-    /* Redis has a `volatile-` eviction policy, as for a cache. */
+    /* Redis has a `volatile-*` eviction policy, as for a cache. */
     [NGX_QUEUES_CHECK_SHARED_CACHE] = {
         ngx_string("shared_cache"), NGX_QUEUES_LEVEL_NOTE,
         "messages are not evicted, and growing queues displace cached keys",
@@ -390,6 +403,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "run \"SENTINEL SET NAME quorum N\" on each sentinel, with a majority "
         "of the sentinels as N" },
 
+    /* The finding names the checks that could not run. */
     [NGX_QUEUES_CHECK_NOT_CHECKED] = {
         ngx_string("not_checked"), NGX_QUEUES_LEVEL_UNKNOWN,
         "Redis did not provide the data for these checks",

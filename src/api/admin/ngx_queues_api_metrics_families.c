@@ -52,12 +52,12 @@ const ngx_queues_api_family_t
         "Messages acknowledged by consumers or endpoints. For Queen, ack "
         "items of any status."),
 
-    /* See the [reasons](docs/troubleshooting.md#401-responses-to-webhooks). */
+    /* See [401 responses](docs/troubleshooting.md#401-responses-to-webhooks). */
     ngx_queues_family(SIGNATURE_FAILURES, counter,
         "queues_signature_failures_total", "reason",
         "Requests that `verify=` rejected, by reason."),
 
-    /* See the [reasons](docs/operate/memory.md). */
+    /* See [Memory](docs/operate/memory.md). */
     ngx_queues_family(REJECTED, counter,
         "queues_sends_rejected_total", "reason",
         "Sends and other writes that were rejected for lack of space, by "
@@ -272,8 +272,8 @@ const ngx_queues_api_family_t
 
     ngx_queues_family(DROPPED, counter,
         "queues_messages_dropped_total", "organization,project",
-        "Pub/Sub messages dropped after too many attempts, with no "
-        "dead-letter topic."),
+        "Pub/Sub messages that used up their attempts, and that no dead-letter "
+        "topic stored."),
 
     ngx_queues_family(QUEUE_MESSAGES, gauge,
         "queues_queue_messages", "organization,project,queue,state",
