@@ -236,9 +236,11 @@ clients:
 
 # Debian's python3-yaml is only for Debian's Python.
 
+export DOCS_PYTHON ?= /usr/bin/python3
+
 docs: queuectl
 	@$(MISSING) docs
-	/usr/bin/python3 src/tools/docs.py
+	$(DOCS_PYTHON) src/tools/docs.py
 	t/cli/man_page.pl $(QUEUECTL) docs/queuectl.1
 
 

@@ -1,7 +1,10 @@
-# "make docs" writes the tables of the manual from this file. A table shows the first paragraph
-# of a description, whose final "Default: ..." gets a column. The keyword "default" would make a field
-# required in generated clients. x-values replaces the text that is derived from a field's type and range.
-# x-names has a setting's other names for docs/settings.md, unless ngx_queues_store_settings.h has them.
+# "make docs" writes the tables of the manual from this file:
+#
+# - A table shows the first paragraph of a description. A response field without one is omitted.
+# - That paragraph's final "Default: ...", or its "Required without ...", fills the column Default,
+#   which is otherwise "none". The keyword "default" would make a field required in generated clients.
+# - x-values replaces the text that is derived from a field's type and range.
+# - docs/settings.md lists a setting if it has x-names, or is in ngx_queues_store_settings.h.
 
 openapi: 3.1.0
 info:
@@ -77,7 +80,7 @@ paths:
       operationId: DeleteForgottenFolder
       summary: Delete a backlog folder that Redis does not know
       description: >-
-        It gets 409 if Redis knows the folder, or until the node has proof that all nodes share the directory and that no other deployment
+        The request gets 409 `failed_precondition` if Redis knows the folder, or until the node has proof that all nodes share the directory and that no other deployment
         uses it.
 
         The permission must cover all projects.
@@ -173,7 +176,7 @@ paths:
     delete:
       operationId: DeleteQueue
       summary: Delete a queue with its messages and subscription
-      description: 'Its name is free immediately.'
+      description: 'The queue''s name is free immediately.'
       x-permission: queues.delete
       responses:
         '204':
@@ -276,7 +279,7 @@ paths:
       x-permission: queues.messages.send
       parameters:
         - {$ref: '#/components/parameters/idempotencyKey', description: "A header in printable ASCII that [makes a retry safe](docs/jobs/duplicates.md#retry-a-send-safely). It lasts for the queue's deduplication window, or else 5 minutes."}
-        - {name: Idempotency-Slot, in: header, description: 'A header in printable ASCII, which needs an `Idempotency-Key`. A standard queue then [remembers only the latest send](docs/jobs/duplicates.md#keep-one-record-per-sender) of this principal and slot.', schema: {type: string, minLength: 1, maxLength: 64}}
+        - {name: Idempotency-Slot, in: header, description: 'A header in printable ASCII, which needs an `Idempotency-Key`. A standard queue then [remembers only the latest send](docs/jobs/duplicates.md#keep-one-record-per-sender) that the same API key principal or JWT subject made with this value.', schema: {type: string, minLength: 1, maxLength: 64}}
         - {name: maxMessages, in: query, description: 'The limit for `messages`. A number outside the range is clamped, and nginx logs a warning.', schema: {type: integer, minimum: 10, maximum: 100, default: 10}}
         - {name: delaySeconds, in: query, description: "For messages without their own delay. **It is ignored if it is too long for the retention, or the queue is FIFO, so next week's job can run now.** nginx then only logs a warning. Prefer the field in the body, which gets 400 instead.", schema: {type: integer, minimum: 0, maximum: 34560000}}
       requestBody:
@@ -400,7 +403,7 @@ paths:
       description: 'The message has the fields of a [peek](docs/api/queues.md#peek). [Results](docs/jobs/results.md) describes the record. An unknown id gets 404.'
       x-permission: queues.messages.peek
       parameters:
-        - {name: waitSeconds, in: query, description: 'In a get, waits until the job has finished, and otherwise returns the message. Above 0, it needs `finishedRetentionSeconds`. The wait ends early if nginx quits or the JWT expires.', schema: {type: integer, minimum: 0, maximum: 20, default: 0}}
+        - {name: waitSeconds, in: query, description: 'Waits until the job has finished. If the wait ends first, the response is the unfinished message. Above 0, it needs `finishedRetentionSeconds`. The wait ends early if nginx quits or the JWT expires.', schema: {type: integer, minimum: 0, maximum: 20, default: 0}}
       responses:
         '200':
           description: OK
@@ -443,7 +446,7 @@ paths:
       - $ref: '#/components/parameters/queue'
     post:
       operationId: CheckInWorker
-      summary: List a worker for 60 seconds, and offer its schedules
+      summary: Register a worker for 60 seconds, and offer its schedules
       x-permission: queues.messages.receive
       requestBody:
         required: true
@@ -494,7 +497,7 @@ paths:
     post:
       operationId: ChangeMessageVisibility
       summary: Extend or release received messages
-      description: 'Its `entries` can also report a failure or progress.'
+      description: 'The `entries` can also report a failure or progress.'
       security: []
       requestBody:
         required: true
@@ -520,7 +523,7 @@ paths:
       operationId: DeadLetterMessages
       summary: Move received messages to the dead-letter queue
       description: >-
-        It [ignores the remaining attempts](docs/jobs/dead-letters.md#give-up-on-a-job-immediately). Each of the `entries` has a
+        The move [ignores the remaining attempts](docs/jobs/dead-letters.md#give-up-on-a-job-immediately). Each of the `entries` has a
         `receiptHandle`, and optionally a `reason` and a `stack`.
       security: []
       requestBody:
@@ -732,7 +735,7 @@ paths:
     patch:
       operationId: UpdateGate
       summary: Change a gate's limits
-      description: 'They apply until you edit them in the directive. Running and waiting requests keep their slots and places.'
+      description: 'The new limits apply until you edit them in the directive. Running and waiting requests keep their slots and places.'
       x-permission: queues.gates.update
       requestBody:
         required: true
@@ -856,7 +859,7 @@ components:
     pageSize: {name: pageSize, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}, description: 'The most entries per page'}
     pageToken: {name: pageToken, in: query, description: "The previous page's `nextPageToken`", schema: {type: string}}
     prefix: {name: prefix, in: query, schema: {type: string, maxLength: 80}, description: 'Lists only the queues whose names start with it'}
-    view: {name: view, in: query, description: '`full` adds estimated `counts`, `totals` and `problems` (with `queues.get`), and the `subscription` (with `queues.subscriptions.list`). `schedules` returns only the queues that have schedules (with `queues.get`), with their names, timing and runs.', schema: {type: string, enum: [full, schedules]}}
+    view: {name: view, in: query, description: '`full` adds estimated `counts`, `totals`, `problems` and the `subscription`. `schedules` returns only the queues that have schedules, with their names, timing and runs. Both omit what the credential may not read: the subscription needs the permission `queues.subscriptions.list`, and the rest `queues.get`.', schema: {type: string, enum: [full, schedules]}}
     queueFilter: {name: queue, in: query, schema: {$ref: '#/components/schemas/QueueReference'}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}, description: 'The most messages per page'}
     range: {name: range, in: query, schema: {type: string, enum: [3h, 7d], default: 3h}}
@@ -951,7 +954,7 @@ components:
               in_flight_limit: "The queue has reached its [limit](docs/limits.md#in-flight-messages)."
               full: "The queue has reached its `maxBacklog`, or a gate its limit of waiting requests."
               messages_dropped: "In the last 10 minutes, a Pub/Sub message used up its attempts, and no dead-letter topic stored it."
-              sends_rejected: "Sends keep being rejected for another reason, such as their size, a rate limit or a full Redis. A batch that does not fit into `maxBacklog` counts only while the queue is not `full`."
+              sends_rejected: "Sends keep being rejected for a reason that has no code of its own, such as their size, a rate limit or a full Redis. A batch that does not fit into `maxBacklog` counts only while the queue is not `full`."
               senders_denied: "Sends keep being denied, for example for a wrong key or a missing permission."
               paused: "The queue or gate is paused."
               subscription_paused: "The queue's push subscription is paused."
@@ -1131,7 +1134,7 @@ components:
       required: [name]
       properties:
         name: {type: string, pattern: '^[A-Za-z0-9_-]{1,64}$', description: 'Unique in the queue, including its declared schedules'}
-        cron: {type: [string, 'null'], description: 'A [cron expression](docs/directives.md#cron-expressions). Required without `everySeconds`. Responses have it as written, or null.', x-values: 'Up to 1,024 bytes'}
+        cron: {type: [string, 'null'], description: 'A [cron expression](docs/directives.md#cron-expressions). Required without `everySeconds`. Responses have it as written, or null with `everySeconds`.', x-values: 'Up to 1,024 bytes'}
         everySeconds: {type: integer, minimum: 1, maximum: 604800, description: 'Instead of `cron`. Runs are at multiples of the interval since 1970.'}
         timeZone: {type: string, description: 'With `cron`: an IANA name, such as `Europe/Berlin`. Default: `UTC`'}
         body: {type: string, minLength: 1, description: 'As in a send. Default: `"{}"`'}
@@ -1155,12 +1158,12 @@ components:
         name: {type: string, pattern: '^[ -~]{1,128}$', description: 'The name to display', x-values: '1 to 128 printable ASCII characters'}
         state:
           type: string
-          description: 'Decides whether `schedules` is stored. Default: running'
+          description: '`stopped` unregisters the worker. The others decide whether `schedules` is stored. Default: running'
           enum: [starting, running, stopped]
           x-enumDescriptions:
-            starting: 'Stores and holds the schedules, if they differ. Send it until it succeeds. It counts as `running` if the list was set after this worker was listed.'
-            running: 'Stores and holds them only if a hold has expired, and this worker has been listed for 25 seconds. An update with `schedules` removes the hold, so its list stays.'
-            stopped: 'Removes the worker from the list.'
+            starting: 'Stores and holds the schedules, if they differ. Send it until it succeeds. It counts as `running` if the schedules were set after this worker registered.'
+            running: 'Stores and holds them only if a hold has expired, and this worker has been registered for 25 seconds. An update with `schedules` removes the hold, so its schedules stay.'
+            stopped: 'Unregisters the worker.'
         concurrency: {type: integer, minimum: 0, maximum: 1000000, description: 'How many jobs the worker can run at a time. Default: 0'}
         running: {type: integer, minimum: 0, maximum: 1000000, description: 'How many jobs it is running. Default: 0'}
         schedules:
@@ -1175,8 +1178,8 @@ components:
       type: object
       required: [listed, schedulesChanged]
       properties:
-        listed: {type: boolean, description: False if the worker has stopped or the list is full}
-        schedulesChanged: {type: boolean}
+        listed: {type: boolean, description: '`false` if the worker has stopped, or the queue already has 1,000 workers (ten while memory is full)'}
+        schedulesChanged: {type: boolean, description: Whether this check-in replaced the queue's schedules}
 
     WorkerList:
       type: object
@@ -1226,7 +1229,7 @@ components:
           properties:
             settings: {type: array, items: {type: string}, description: 'The fields that the next reload restores, such as `["retentionSeconds", "redrivePolicy"]`. `redrivePolicy.onExpiry` is listed separately.'}
             subscription: {type: boolean, description: "Whether `push=` declares the queue's subscription"}
-            subscriptionSettings: {type: array, items: {type: string}, description: 'With `push=`, the subscription''s fields that the next reload restores, such as `["target.name", "retryPolicy"]`. A reload keeps `pauseOn`, `pauseAfterSeconds`, `acknowledgeOn` and `burst` unless it removes their policy.'}
+            subscriptionSettings: {type: array, items: {type: string}, description: 'With `push=`, the subscription''s fields that the next reload restores, such as `["target.name", "retryPolicy"]`.'}
         archive: {type: boolean, const: true, description: '`true` for an [archive](docs/guides/replay.md): a `copy=` of the responding node names the queue, and its declaration has no `push=`, `retry=` or `dead_letter=`. Otherwise absent.'}
         createdAt: {$ref: '#/components/schemas/Timestamp'}
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
@@ -1236,8 +1239,8 @@ components:
           properties:
             visible: {$ref: '#/components/schemas/Count', description: 'Messages that are [ready to be received](docs/concepts.md#message-states), including those that wait for their group'}
             inFlight: {$ref: '#/components/schemas/Count', description: 'Messages that are running or retrying'}
-            running: {$ref: '#/components/schemas/Count', description: 'The part of `inFlight` that does not wait for a retry'}
-            retrying: {$ref: '#/components/schemas/Count', description: 'The part of `inFlight` that waits for a retry'}
+            running: {$ref: '#/components/schemas/Count', description: 'Messages that a worker or a push delivery is processing'}
+            retrying: {$ref: '#/components/schemas/Count', description: 'Messages that wait for a retry'}
             delayed: {$ref: '#/components/schemas/Count', description: 'Messages that are not due yet'}
             deadLetterSource: {$ref: '#/components/schemas/Count', description: 'How many queues dead-letter to this one'}
             oldestMessageAgeSeconds: {$ref: '#/components/schemas/Count', description: 'The age of the oldest message, or 0. A scheduled message counts from its due time. In a fair queue, its age is an estimate, which can be too high while 20 or more groups wait.'}
@@ -1252,7 +1255,7 @@ components:
             acknowledged: {$ref: '#/components/schemas/Count', description: 'Messages acknowledged'}
             expired: {$ref: '#/components/schemas/Count', description: 'Messages deleted at expiry'}
             deadLettered: {$ref: '#/components/schemas/Count', description: 'Messages moved to the dead-letter queue'}
-            failedAttempts: {$ref: '#/components/schemas/Count', description: 'Deliveries that failed or timed out. Postponements do not count.'}
+            failedAttempts: {$ref: '#/components/schemas/Count', description: 'Deliveries that failed or timed out. Releases with `"attempted": false` do not count.'}
         lastExpiredAt: {$ref: '#/components/schemas/Timestamp', description: 'When a message last expired, if one has'}
         backlogChangePerMinute: {type: number, description: 'The recent change in visible and in-flight messages, if it is known'}
         problems: {$ref: '#/components/schemas/Problems'}
@@ -1276,7 +1279,7 @@ components:
       type: object
       required: [stepSeconds, points]
       properties:
-        stepSeconds: {type: integer, enum: [60, 3600], description: '60 for `range=3h` (the default), or 3,600 for `range=7d`'}
+        stepSeconds: {type: integer, enum: [60, 3600], description: 'The length of a step'}
         points:
           type: array
           description: >-
@@ -1307,12 +1310,12 @@ components:
       properties:
         body: {type: string, minLength: 1, description: "Not empty, and at most the queue's `maxMessageBytes` after JSON decoding"}
         attributes: {type: object, maxProperties: 10, additionalProperties: {type: string, maxLength: 1024}, description: 'Strings of at most 1,024 bytes. Names match `[A-Za-z0-9_.-]{1,128}` and must not start with `ezgh.`.'}
-        delaySeconds: {type: integer, minimum: 0, maximum: 34560000, description: "Seconds until the message is [due](docs/jobs/scheduling.md#run-a-job-later). Must be less than the retention; above 900, by at least 60. Standard queues only. Default: the queue's delay"}
+        delaySeconds: {type: integer, minimum: 0, maximum: 34560000, description: "Seconds until the message is [due](docs/jobs/scheduling.md#run-a-job-later). Must be less than the retention. A delay over 900 seconds must end at least 60 seconds before the message expires. Standard queues only. Default: the queue's delay"}
         deliverAt: {type: string, format: date-time, description: 'Instead of `delaySeconds`, and at least 60 seconds before the message expires. A past time means now. Standard queues only.', x-values: 'An RFC 3339 timestamp, with any offset'}
         groupId: {type: string, minLength: 1, maxLength: 128, description: 'Required in a FIFO queue. A standard queue needs [`fairGroups`](docs/jobs/tenants.md).', x-values: '1 to 128 printable ASCII characters'}
         deduplicationId: {type: string, minLength: 1, maxLength: 128, description: '[Usually required](docs/jobs/ordering.md) in a FIFO queue. A standard queue needs a [deduplication window](docs/jobs/duplicates.md#deduplicate-by-id-or-content).', x-values: '1 to 128 printable ASCII characters'}
         key: {$ref: '#/components/schemas/JobKey', description: 'A [job key](docs/jobs/keys.md). Not with `deduplicationId`. Standard queues only.', x-values: '1 to 128 printable ASCII characters'}
-        ifExists: {type: string, enum: [replace, keep, keepUnfinished], description: 'With `key`: [what happens](docs/jobs/keys.md#keep-a-job-unique-until-it-has-finished) to its unreceived message. `keepUnfinished` also keeps a running or retrying one. `replace` also needs `queues.messages.delete`. Default: replace'}
+        ifExists: {type: string, enum: [replace, keep, keepUnfinished], description: 'If the `key` has an unreceived message, `replace` replaces it, and `keep` stores nothing. [`keepUnfinished`](docs/jobs/keys.md#keep-a-job-unique-until-it-has-finished) also stores nothing while that message runs or retries. `replace` needs the permission `queues.messages.delete`. Default: replace'}
         priority: {type: integer, minimum: 0, maximum: 9, description: 'The highest is received first. A value above 0 needs a standard queue with [`priorities`](docs/jobs/ordering.md#priorities), excludes `groupId`, and is stored as the attribute `ezgh.priority`. Default: 0'}
 
     SendRequest:
@@ -1372,7 +1375,7 @@ components:
       properties:
         messageId: {$ref: '#/components/schemas/Uuid'}
         body: {type: string}
-        bodyLost: {type: boolean, const: true, description: "In peek and get: `true` if the message's [file on disk](docs/operate/backlog.md#a-missing-or-damaged-file) is missing or damaged. The body is then empty."}
+        bodyLost: {type: boolean, const: true, description: "`true` if the message's [file on disk](docs/operate/backlog.md#a-missing-or-damaged-file) is missing or damaged. The body is then empty. Only in a peek or a get by id."}
         attributes:
           type: object
           description: >-
@@ -1387,15 +1390,15 @@ components:
           additionalProperties: {type: string}
         sentAt: {$ref: '#/components/schemas/Timestamp'}
         deliverAt: {type: string, format: date-time, description: 'The due time, while the message is delayed'}
-        nextAttemptAt: {type: string, format: date-time, description: 'In peek and get, while the message waits for a retry'}
-        lastFailure: {type: string, description: 'In peek and get, if the message has failed: `worker: REASON`, `body_lost: CAUSE`, `body_unreadable: CAUSE`, or the class and status of a push failure'}
-        stack: {$ref: '#/components/schemas/FailureStack', description: 'Only in a get: where the last attempt failed'}
-        progress: {type: integer, minimum: 0, maximum: 100, description: 'In peek and get, if a worker has reported any since the last receive'}
+        nextAttemptAt: {type: string, format: date-time, description: 'When a waiting retry is due. Only in a peek or a get by id.'}
+        lastFailure: {type: string, description: 'Why the last attempt failed: `worker: REASON`, `body_lost: CAUSE`, `body_unreadable: CAUSE`, or the class and status of a push failure. Only in a peek or a get by id.'}
+        stack: {$ref: '#/components/schemas/FailureStack', description: 'Where the last attempt failed. Only in a get by id.'}
+        progress: {type: integer, minimum: 0, maximum: 100, description: 'The percentage that a worker has reported since the last receive. Only in a peek or a get by id.'}
         firstReceivedAt: {type: [string, 'null'], format: date-time, description: 'Null before the first receive. Absent in push deliveries.'}
         receiveCount: {$ref: '#/components/schemas/Count', description: 'Counts both receives and push deliveries'}
         groupId: {type: string, description: 'The message group, in a FIFO queue'}
         seq: {type: string, pattern: '^\d+$', description: 'The sequence number, in a FIFO queue'}
-        state: {type: string, enum: [visible, inFlight, delayed], description: 'Only in a get: `visible`, `inFlight` or `delayed`'}
+        state: {type: string, enum: [visible, inFlight, delayed], description: '`visible`, `inFlight` or `delayed`. Only in a get by id.'}
 
     FinishedJob:
       type: object
@@ -1408,7 +1411,7 @@ components:
         finishedAt: {$ref: '#/components/schemas/Timestamp'}
         receiveCount: {$ref: '#/components/schemas/Count'}
         lastFailure: {type: string, description: The ezgh.deadLetterReason of a dead-lettered job}
-        stack: {$ref: '#/components/schemas/FailureStack', description: 'Only in a get: where the last attempt failed'}
+        stack: {$ref: '#/components/schemas/FailureStack', description: 'Where the last attempt failed. Only in a get by id.'}
         body: {type: string, description: 'With finishedBodies, of an acknowledged job'}
         runMilliseconds: {type: integer, minimum: 0, description: 'The duration of the last attempt, if it was acknowledged or a worker reported its failure'}
         reply:
@@ -1553,7 +1556,7 @@ components:
       type: object
       properties:
         destinationQueueId: {$ref: '#/components/schemas/QueueReference', description: "A queue of the same kind. The credential needs `queues.redrive` there too. Default: each message's source queue"}
-        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}, description: "The messages to move. The response's `failed` lists those that did not move. Default: up to 1,000 visible messages"}
+        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}, description: "Moves only these messages. The response's `failed` lists those that did not move."}
 
     RedriveResult:
       type: object
@@ -1574,7 +1577,7 @@ components:
     RunNowRequest:
       type: object
       properties:
-        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}, description: "The messages to make due, including a standard queue's delayed and scheduled ones. Default: up to 1,000 waiting retries"}
+        messageIds: {type: array, minItems: 1, maxItems: 100, items: {$ref: '#/components/schemas/Uuid'}, description: "Makes only these messages due. They can also be a standard queue's delayed and scheduled ones."}
 
     RunNowResult:
       type: object
@@ -1664,7 +1667,7 @@ components:
               required: [name]
               properties:
                 name: {type: string, description: 'A [`queues_signature` for sending](docs/directives.md#signatures-for-sending), which has no `secret_file=`', x-names: {queuectl: --signature}}
-                secret: {type: string, writeOnly: true, minLength: 1, maxLength: 256, description: "The signature's `key=` interprets it. It is encrypted, and never returned. Required, except with the scheme `svix` and its default `key=`: the subscription's active signing secrets then sign.", x-values: '1 to 256 bytes without control characters', x-names: {queuectl: --signature-secret-file}}
+                secret: {type: string, writeOnly: true, minLength: 1, maxLength: 256, description: "The signature's `key=` interprets it. It is encrypted, and never returned. Required without the scheme `svix` and its default `key=`. If it is omitted, the subscription's active signing secrets sign.", x-values: '1 to 256 bytes without control characters', x-names: {queuectl: --signature-secret-file}}
         reportQueueId:
           type: [string, 'null']
           description: >-
@@ -1685,8 +1688,8 @@ components:
           required: [delaysSeconds]
           properties:
             delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: 'The delay after each failed attempt. The last one repeats.', x-names: {nginx: retry=, queuectl: --retry}, items: {type: integer, minimum: 1, maximum: 86400}}
-            pauseOn: {type: array, maxItems: 10, description: 'A response with one of these statuses fails the attempt, and pauses the subscription until you resume it.', x-names: {queuectl: --pause-on}, items: {type: integer, minimum: 300, maximum: 599}}
-            acknowledgeOn: {type: array, maxItems: 10, description: "These statuses count as a 2xx does, and a report has the real `status`. 408, 429 and those in `pauseOn` are not allowed. A rejection by a push target's `limit_req` or `limit_conn` is never acknowledged.", x-names: {queuectl: --acknowledge-on}, items: {type: integer, minimum: 300, maximum: 499, not: {enum: [408, 429]}}}
+            pauseOn: {type: array, maxItems: 10, description: 'A response with one of these statuses fails the attempt, and pauses the subscription until you resume it.', x-values: Up to 10 statuses from 300 to 599, x-names: {queuectl: --pause-on}, items: {type: integer, minimum: 300, maximum: 599}}
+            acknowledgeOn: {type: array, maxItems: 10, description: "These statuses count as a 2xx does, and a report has the real `status`. 408, 429 and those in `pauseOn` are not allowed. A rejection by a push target's `limit_req` or `limit_conn` is never acknowledged.", x-values: Up to 10 statuses from 300 to 499, x-names: {queuectl: --acknowledge-on}, items: {type: integer, minimum: 300, maximum: 499, not: {enum: [408, 429]}}}
             pauseAfterSeconds: {type: integer, minimum: 60, maximum: 1209600, description: 'A delivery that fails at least this long after [`failingSince`](docs/api/queues.md#status) pauses the subscription until you resume it. With long delays and few messages, that delivery can come much later.', x-names: {queuectl: --pause-after}}
         rateLimit:
           type: [object, 'null']
@@ -1713,7 +1716,7 @@ components:
       properties:
         queueId: {$ref: '#/components/schemas/QueueReference', description: 'Immutable. Permissions apply to this queue.'}
         state: {$ref: '#/components/schemas/SubscriptionState', description: 'To change it later, use pause and resume. Default: active'}
-        signingSecret: {$ref: '#/components/schemas/ExistingSigningSecret'}
+        signingSecret: {$ref: '#/components/schemas/ExistingSigningSecret', x-names: {queuectl: --signing-secret-file}}
 
     Subscription:
       allOf: [{$ref: '#/components/schemas/SubscriptionSettings'}]

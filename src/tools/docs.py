@@ -29,7 +29,7 @@ PART = re.compile(
     r"^(<!-- generated from (\S+): (.+) -->\n)(?:(?!<!--).*\n)*"
     r"(?=<!-- end generated -->)", re.M)
 C_STRING = r'"((?:[^"\\]|\\.)*)"'
-C_COMMENT = r"(?:/\*([^*]*)\*/\n *)?"  # optional, directly above a row
+C_COMMENT = r"(?:/\*(.*)\*/\n *)?"  # optional, directly above a row
 PROJECT = "/v1/organizations/{org}/projects/{project}"
 
 
@@ -45,8 +45,9 @@ def sentence(text: str) -> str:
 # C sources
 
 def read_c(source: str) -> str:
-    """Joins continued lines and adjacent string literals."""
+    """Joins continued lines, the lines of comments, and string literals."""
     text = Path(source).read_text("utf-8").replace("\\\n", "")
+    text = re.sub(r"\n +(?:\* |(?=\*/))", " ", text)
     return re.sub(r'"\n\s*"', "", text)
 
 
@@ -151,6 +152,7 @@ def allowed_values(field: Schema) -> str:
 
     item = field.get("items", {})
     items = (f"integers from {allowed_values(item)}" if "maximum" in item
+             else "ids" if item.get("format") == "uuid"
              else f"{item.get('type')}s")
     units = {"Length": "characters", "Properties": "entries", "Items": items}
     for size, unit in units.items():
@@ -168,6 +170,9 @@ def meaning(field: Schema) -> str:
 
 def input_row(name: str, field: Schema) -> list[str]:
     text, _, default = meaning(field).partition("Default: ")
+    if condition := re.search(r" Required (without .+?)\.(?= |$)", text):
+        text = text.replace(condition[0], "")
+        default = f"required {condition[1]}"
     default = str(field.get("default", default.removesuffix(".") or "none"))
     if default in field.get("enum", []):
         default = code(default)
@@ -225,6 +230,8 @@ def problems(source: str) -> Rows:
         read_c("src/api/core/ngx_queues_api_problems.c")
         + Path("redis/problems/rules.lua").read_text("utf-8"))
     causes = find_schema(source, "Problems.code")["x-enumDescriptions"]
+    if unmatched := set(causes) ^ {name for name, _, _ in found}:
+        sys.exit(f"{source} and the server differ in the problems {unmatched}")
     yield ["Code", "Title", "Severity", "Reported when"]
     for wanted in "ERROR", "WARNING", "INFO":
         for name, title, severity in sorted(set(found)):

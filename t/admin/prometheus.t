@@ -2,7 +2,7 @@
 
 # What docs/examples/ has for Prometheus and Grafana: the configuration and the
 # alert rules by promtool, with their own tests; of the dashboard each expression.
-# All ask for metrics, and labels of them, that docs/metrics.md tells of.
+# All ask for metrics, and labels of them, that docs/metrics.md lists.
 
 use strict;
 use warnings;

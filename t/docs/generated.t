@@ -12,8 +12,9 @@ use NgxQueues::Process qw/slurp spurt/;
 
 my $top = $NgxQueues::Process::top;
 my $cli = NgxQueues::Cli->new;
+my $python = $ENV{DOCS_PYTHON} || '/usr/bin/python3';
 my $tables = $cli->run({ seconds => 300,
-                         command => ['/usr/bin/python3', "$top/src/tools/docs.py", '--check'] });
+                         command => [$python, "$top/src/tools/docs.py", '--check'] });
 
 is($tables->{status}, 0, 'the tables match their sources')
     or diag($tables->{err}, 'Edit the source that the marker names, and run "make docs".');

@@ -52,7 +52,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }}{{ with $labels.queue }} {{ . }}{{ end }}: new dead letters"
-          description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them. See docs/troubleshooting.md#dead-letters."
+          description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them. See docs/jobs/dead-letters.md."
 
       - alert: QueuesMessagesExpired
         expr: >
@@ -86,7 +86,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }}: messages were dropped after too many deliveries"
-          description: "A subscription needs a dead-letter topic that has a subscription. See docs/troubleshooting.md#dead-letters."
+          description: "A subscription needs a dead-letter topic that has a subscription. See docs/api/pubsub.md#counts."
 
   - name: queues-archives
     rules:
@@ -154,7 +154,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot use its backlog directory"
-          description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause. See docs/operate/backlog.md#check-the-directory."
+          description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause. See docs/operate/backlog.md#a-failing-directory."
 
       - alert: QueuesBacklogUnshared
         expr: queues_redis_risk{check="backlog_unshared"} == 1
@@ -163,7 +163,7 @@ groups:
           severity: critical
         annotations:
           summary: "The backlog directory of {{ $labels.instance }} lacks another node's writes"
-          description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix. See docs/operate/backlog.md#check-the-directory."
+          description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix. See docs/operate/backlog.md#several-nodes."
 
       - alert: QueuesBacklogNeedsAttention
         expr: queues_redis_risk{check=~"backlog_foreign|backlog_loss|backlog_full|backlog_forgotten"} == 1
@@ -182,7 +182,7 @@ groups:
           severity: warning
         annotations:
           summary: "The backlog directory of {{ $labels.instance }} will run out of inodes within 6 hours"
-          description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis. See docs/operate/backlog.md#check-the-directory."
+          description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis. See docs/operate/backlog.md#a-full-disk."
 
       - alert: QueuesBacklogBodyLost
         expr: increase(queues_backlog_errors_total{reason="lost"}[15m]) > 0
@@ -190,7 +190,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} found a message whose content is missing or damaged"
-          description: "Search the nginx error log for 'body_lost', and restore the files from a backup. See docs/operate/backlog.md#check-the-directory."
+          description: "Search the nginx error log for 'body_lost', and restore the files from a backup. See docs/operate/backlog.md#a-missing-or-damaged-file."
 
       - alert: QueuesScheduleFailing
         expr: increase(queues_schedule_runs_total{outcome=~"failed|missed"}[15m]) > 0

@@ -109,7 +109,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a, check: backlog_path }
             exp_annotations:
               summary: "a cannot use its backlog directory"
-              description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause. See docs/operate/backlog.md#check-the-directory."
+              description: "New messages may fill Redis, and messages in files may be delayed. Run 'queuectl doctor' for the cause. See docs/operate/backlog.md#a-failing-directory."
       - alertname: QueuesRedisRisk
         eval_time: 4m
       - alertname: QueuesBacklogBodyLost
@@ -120,7 +120,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a, reason: lost }
             exp_annotations:
               summary: "a found a message whose content is missing or damaged"
-              description: "Search the nginx error log for 'body_lost', and restore the files from a backup. See docs/operate/backlog.md#check-the-directory."
+              description: "Search the nginx error log for 'body_lost', and restore the files from a backup. See docs/operate/backlog.md#a-missing-or-damaged-file."
 
   - name: a schedule misses a run
     interval: 1m
@@ -495,7 +495,7 @@ tests:
           - exp_labels: { severity: critical, instance: a, check: backlog_unshared }
             exp_annotations:
               summary: "The backlog directory of a lacks another node's writes"
-              description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix. See docs/operate/backlog.md#check-the-directory."
+              description: "Messages in files wait, and new messages fill Redis. Run 'queuectl doctor' for the fix. See docs/operate/backlog.md#several-nodes."
       - alertname: QueuesBacklogNeedsAttention
         eval_time: 3m
         exp_alerts:
@@ -509,7 +509,7 @@ tests:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
               summary: "The backlog directory of a will run out of inodes within 6 hours"
-              description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis. See docs/operate/backlog.md#check-the-directory."
+              description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis. See docs/operate/backlog.md#a-full-disk."
 
   - name: an error alerts once for all nodes, unless it is brief
     interval: 1m
@@ -640,11 +640,11 @@ tests:
           - exp_labels: {organization: o, project: p, queue: dead, code: dead_letters, severity: warning}
             exp_annotations:
               summary: "o/p dead: new dead letters"
-              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them. See docs/troubleshooting.md#dead-letters."
+              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them. See docs/jobs/dead-letters.md."
           - exp_labels: {organization: o, project: topics, severity: warning}
             exp_annotations:
               summary: "o/topics: new dead letters"
-              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them. See docs/troubleshooting.md#dead-letters."
+              description: "Group them with 'queuectl messages reasons DEAD_LETTER_QUEUE'. Fix the cause, then redrive them. See docs/jobs/dead-letters.md."
       - alertname: QueuesDeadLetters
         eval_time: 20m
 
@@ -692,7 +692,7 @@ tests:
           - exp_labels: {organization: o, project: omitted, severity: critical}
             exp_annotations:
               summary: "o/omitted: messages were dropped after too many deliveries"
-              description: "A subscription needs a dead-letter topic that has a subscription. See docs/troubleshooting.md#dead-letters."
+              description: "A subscription needs a dead-letter topic that has a subscription. See docs/api/pubsub.md#counts."
 
   - name: a wrong signature for an omitted inbox alerts, and a missing one does not
     interval: 1m
