@@ -1,5 +1,9 @@
--- Detects subscriptions that no worker delivers.  See "Unserved subscriptions"
--- in docs/internals/push.md.
+-- Detects subscriptions that no worker delivers.
+--
+-- A subscription's health is derived from the project's own keys, so it needs
+-- no delivering node and clears by itself.  An active subscription is failing
+-- after 3 s without an owner that holds a lease and can deliver it.  The 3 s
+-- cover reloads and adoption.
 --
 -- The record's field us is "fn ver time": since when it is unserved.  It
 -- applies only while its fencing token and version match the record, so no node

@@ -5,6 +5,19 @@
 -- every worker knows how many of a project's it should own.  It owns them in
 -- the project itself, by a lease that it renews for all of them together; the
 -- subscriptions of one whose lease ended are free for the others.
+--
+-- All workers compute the same ranking from a hash of the project and the
+-- worker name.  With n subscriptions and w workers, each takes n / w, plus one
+-- if its rank is below n mod w.
+--
+-- While a worker owns exactly its share of a project, it calls push_renew, for
+-- up to 100 projects together.  After a difference or an error, it calls
+-- push_sync immediately.  Each project is still synced every 2 s in a cluster,
+-- where a call reaches only one slot, and while nodes differ in what they can
+-- deliver, because push_sync returns the offers.
+--
+-- If the clock went back, leases that end more than 7 s ahead are shortened,
+-- and so are open deliveries that end more than 610 s ahead.
 
 local Push = ...
 local Clock = require('lib.clock')

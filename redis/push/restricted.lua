@@ -1,5 +1,11 @@
--- Subscriptions that only some workers can deliver.  See "Mixed nodes" in
--- docs/internals/push.md.
+-- Subscriptions that only some workers can deliver.
+--
+-- An owner that lacks a subscription's location, resolver, signature,
+-- permission for localhost or plain HTTP, or decryption key, or does not
+-- support its settings, declines it.  A worker that can deliver it then adopts
+-- it, even beyond its share.  If only one message needs a key that the owner
+-- lacks, the owner postpones that message, offers the subscription, and keeps
+-- delivering the others.
 --
 -- These fields of a subscription's record are used here:
 --

@@ -1,7 +1,21 @@
 
 /*
  * A worker's "queues_push_max_deliveries" slots, and the larger limit that also
- * counts stalled attempts.  See "Concurrency" in docs/internals/push.md.
+ * counts stalled attempts.  These rules isolate slow endpoints:
+ *
+ * - A subscription may hold only as many slots as remain free, but at least
+ *   one.
+ * - An attempt is stalled once it is a second old and its subscription has had
+ *   no response for a second.  It then frees its slot, so 1,000 hanging
+ *   endpoints pass through 256 slots in 4 s.
+ * - All attempts, including stalled ones, have a total limit: 8 times the
+ *   slots, and at most half of the connections or open files.  Beyond the
+ *   number of slots, they also leave the last quarter of the connections free.
+ * - Once half of the total is used, a subscription without a response in the
+ *   last second opens only one attempt.
+ * - Subscriptions whose last attempt timed out share half of the slots.
+ * - Until an endpoint responds, its subscription opens at most two connections
+ *   at a time.  Each event loop iteration runs only one TLS handshake step.
  */
 
 #ifndef _NGX_QUEUES_PUSH_SLOTS_H_INCLUDED_
