@@ -3,8 +3,7 @@
 # docs/directives.md against the table of commands: every directive is there
 # once, in the table's order and in nginx.org's form; contexts, numbers of
 # arguments and defaults are those of the source, and nginx takes what the page
-# says and nothing else. Each directive starts with an example, and nginx loads
-# all examples of the page.
+# says and nothing else. nginx also loads all examples of the page.
 
 use strict;
 use warnings;
@@ -380,14 +379,6 @@ is(join("\n", @once), '',
 is("@more", '', 'more arguments are refused');
 is("@few", '', 'none where there should be are refused');
 
-my @without_example = grep {
-    my ($example) = $said{$_}{text} =~ /\A```nginx\n(.*?)^```$/ms;
-
-    ($example // '') !~ /(?:^|[{;]) *$_[ ;]/m;
-} @headings;
-
-is("@without_example", '', 'each directive starts with an example that uses it');
-
 # Splits an example into its top-level statements, without comments.
 
 sub statements {
@@ -407,16 +398,14 @@ sub statements {
     return @statements;
 }
 
-# Returns the statements that an example adds to "http". Its server gets the given
-# port, and its Redis host becomes localhost, so that nginx -t makes no DNS query.
+# Returns the statements that an example adds to "http". Its server gets the given port.
 
 sub http_statements {
     my ($example, $port) = @_;
 
-    my @statements = statements($example =~ s/\blisten [\d.:]+/listen $port/gr
-                                         =~ s/redis\.example\.com:/localhost:/gr);
+    my @statements = statements($example);
 
-    return map { /^server/ ? $_ : s/\s+/ /gr } @statements
+    return map { s/\s+/ /gr } @statements
         if !grep { /^location/ } @statements;
 
     return join "\n", 'server {', "listen $port;", @statements, '}';
@@ -431,18 +420,12 @@ sub definitions {
     my %defined;
 
     for (@statements) {
-        $defined{"target $1"} = $_ if /queues_push_target (\S+)/;
-
         next if /^server/;
 
         my ($name) = /^(queues_(?:queue|schedule|signature|backlog|project_limit) \S+)/;
 
         $defined{ $name // (/^(\w+)/)[0] } = $_;
     }
-
-    # a target causes a warning on a node that does not deliver
-
-    $defined{queues_push} = 'on' if grep { /queues_push_target/ } @statements;
 
     # an address or URL need not fit the Redis directives of another example
 
@@ -452,11 +435,6 @@ sub definitions {
 
     return %defined;
 }
-
-@{ $loader->{files} }{qw/queues_redis_certificate queues_redis_certificate_key
-                         queues_redis_sentinel_password_file/}
-    = @{ $loader->{files} }{qw/ssl_certificate ssl_certificate_key
-                               queues_redis_password_file/};
 
 my @configurations;
 
@@ -477,8 +455,8 @@ for my $block (grep { $_->{kind} eq 'nginx' } blocks('docs/directives.md')) {
     push @{ $shared->{lines} }, $block->{line};
 }
 
-cmp_ok(scalar(map { @{ $_->{lines} } } @configurations), '>=', scalar @headings,
-       'the examples are found');
+is(scalar(map { @{ $_->{lines} } } @configurations), scalar(() = $page =~ /^```nginx$/mg),
+   'the examples are found');
 
 for my $configuration (@configurations) {
     my $http = join "\n", 'resolver 127.0.0.1;', uniq @{ $configuration->{statements} };

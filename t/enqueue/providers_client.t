@@ -214,8 +214,12 @@ my $stripe = block($providers, qr/verify=payments/) =~ s{secret_file=\K}{/etc/ng
 subtest "the guide's lines for Stripe" => sub {
     my ($signature, $location) = $stripe
         =~ /^(queues_signature .*?;).*^(location .*\})/ms or die;
+    my $verified = $signature . $inbox =~ s/location \/webhooks \{.*?\}/$location/sr;
+    my $example = slurp("$top/docs/examples/stripe.conf") =~ s{secret_file=\K}{/etc/nginx/}r;
 
-    configure($signature . $inbox =~ s/location \/webhooks \{.*?\}/$location/sr);
+    is_deeply([split ' ', $example =~ s/#.*//gr], [split ' ', $verified =~ s/#.*//gr],
+              'stripe.conf is inbox.conf with these lines');
+    configure($example);
 
     is(post(sign('stripe', 'forged', secret => 'whsec_1'))->{status}, 401,
        'a forged event');
