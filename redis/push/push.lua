@@ -11,10 +11,11 @@
 -- if its rank is below n mod w.
 --
 -- While a worker owns exactly its share of a project, it calls push_renew, for
--- up to 100 projects together.  After a difference or an error, it calls
--- push_sync immediately.  Each project is still synced every 2 s in a cluster,
--- where a call reaches only one slot, and while nodes differ in what they can
--- deliver, because push_sync returns the offers.
+-- up to 100 projects together.  If a project's numbers of active or owned
+-- subscriptions differ from the worker's, or after an error, it calls push_sync
+-- immediately.  Each project is still synced every 2 s in a cluster, where a
+-- call reaches only one slot, and while nodes differ in what they can deliver,
+-- because push_sync returns the offers of push/restricted.lua.
 --
 -- If the clock went back, leases that end more than 7 s ahead are shortened,
 -- and so are open deliveries that end more than 610 s ahead.

@@ -43,14 +43,14 @@
  * successes, over up to an hour.  They thus neither flood the endpoint nor
  * displace other messages, and the breaker ignores them.
  *
+ * A 429 without Retry-After is deferred as if that were 1 s.  It may also be a
+ * permanent rejection, so this ends when the time since the first receive
+ * reaches the policy's delay, or an hour.
+ *
  * A message's first 429 always uses an attempt.  That marks it as a retry, so
  * probes still prefer untried messages.  A deferral delays only its own
  * message, because the limit may be one tenant's.  A new owner defers nothing
  * until its first success.
- *
- * A 429 without Retry-After is deferred as if that were 1 s.  It may also be a
- * permanent rejection, so this ends when the time since the first receive
- * reaches the policy's delay, or an hour.
  *
  * A retry's timeout does not halve the concurrency if another message has
  * succeeded since its first attempt, because the endpoint then works.  A
