@@ -240,8 +240,13 @@ subtest 'workers and extra runs' => sub {
     like(outcome('queues run-schedule extra typo'), qr/^3 .*schedule_not_found/, 'an unknown schedule');
 
     $endpoint->on('*', { status => 404, body => '{"error":"not_found","message":"No API operation matches this path."}' });
-    like($mock->run(split)->{err}, qr/version 0\.7\.0 or later/, 'an older node')
-        for 'queues workers extra', 'queues run-schedule extra sync';
+
+    for my $command ('queues workers extra', 'queues run-schedule extra sync') {
+        my $result = $mock->run(split ' ', $command);
+
+        like("$result->{status} $result->{err}", qr/\A3 .*too old.*version 0\.7\.0 or later.*\n.*location/,
+             "$command names an older node as the first cause");
+    }
 };
 
 $server->finish;

@@ -21,19 +21,23 @@ queuectl_exit_e
 queuectl_queues_call_since(queuectl_t *q, const char *version,
     queuectl_request_t *r, queuectl_answer_t *a)
 {
-    queuectl_exit_e  rc;
-
     r->kind = "queues";
     r->name = q->arguments[0];
 
-    rc = queuectl_http_call(q, r, a);
-
-    if (rc && queuectl_json_member_is(a->json, "error", "not_found")) {
-        queuectl_error("This command needs a server of version %s or later.",
-                       version);
+    if (queuectl_http_send(q, r, a) == QUEUECTL_OK) {
+        return QUEUECTL_OK;
     }
 
-    return rc;
+    if (!queuectl_json_member_is(a->json, "error", "not_found")) {
+        return queuectl_http_failed(q, a);
+    }
+
+    queuectl_error("the server may be too old: this command needs version %s "
+                   "or later (not_found, %ld)\n"
+                   "If all nodes have that version, check that nginx has a "
+                   "location for this command's API.", version, a->status);
+
+    return QUEUECTL_NOT_FOUND;
 }
 
 
