@@ -227,8 +227,8 @@ subtest 'workers and extra runs' => sub {
     expect($queue->post('/workers', { workerId => 'a', name => '<b>%s', running => 2, concurrency => 5 }), 200);
     like(out('queues workers extra'), qr/^<b>%s +2 +5 +\S+Z +\S+Z$/m, 'a worker');
     is($cli->ok(qw/queues workers extra --json/)->{json}[0]{workerId}, 'a', '--json');
-    $endpoint->on('*', { body => encode_json({ workers => [{ name => "\e[2J" }] }) });
-    like($mock->ok(qw/queues workers extra/)->{out}, qr/^\\u001b\[2J +- +- /m, 'its name stays text');
+    $endpoint->on('*', { body => encode_json({ workers => [{ name => "\e[2J", running => 0, concurrency => 1 }] }) });
+    like($mock->ok(qw/queues workers extra/)->{out}, qr/^\\u001b\[2J +0 +1 /m, 'its name stays text');
 
     out('queues update extra --schedules-file -', '[{"name":"sync","cron":"0 9 29 2 *","overlap":"skip","priority":3}]');
 

@@ -5,27 +5,15 @@
 
 
 static void
-queuectl_worker_count(queuectl_table_t *t, const cJSON *worker,
-    const char *name)
-{
-    if (cJSON_IsNumber(cJSON_GetObjectItem(worker, name))) {
-        queuectl_table_print_cell(t, "%lld",
-                                  queuectl_shown_number(worker, name));
-
-    } else {
-        queuectl_table_add(t, "-");
-    }
-}
-
-
-static void
 queuectl_worker_row(queuectl_table_t *t, queuectl_span_t item)
 {
     cJSON  *worker = cJSON_ParseWithLength(item.data, item.len);
 
     queuectl_table_add(t, queuectl_shown(worker, "name"));
-    queuectl_worker_count(t, worker, "running");
-    queuectl_worker_count(t, worker, "concurrency");
+    queuectl_table_print_cell(t, "%lld",
+                              queuectl_shown_number(worker, "running"));
+    queuectl_table_print_cell(t, "%lld",
+                              queuectl_shown_number(worker, "concurrency"));
     queuectl_table_add(t, queuectl_shown(worker, "firstSeenAt"));
     queuectl_table_add(t, queuectl_shown(worker, "lastSeenAt"));
 
