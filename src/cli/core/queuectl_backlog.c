@@ -44,7 +44,8 @@ const queuectl_command_t  queuectl_backlog_commands[] = {
       "any remain. A missing folder is needed by a queue, but has no file in\n"
       "this node's directory. A forgotten folder is over a minute old, and\n"
       "Redis does not know it. --json prints one line per folder. Needs the\n"
-      "permission queues.diagnostics on all projects.\n\n"
+      "permission queues.diagnostics on all projects. It does not notice a\n"
+      "single missing file.\n\n"
       "Before you use --remove, make sure that Redis has the right data: an\n"
       "empty Redis has forgotten every folder. It asks for confirmation unless\n"
       "you pass --yes, and also needs queues.backlog.manage.\n",
@@ -54,7 +55,7 @@ const queuectl_command_t  queuectl_backlog_commands[] = {
       "Declare that only this deployment uses the backlog directory",
       "Run it after you restore or replace Redis or the directory, if doctor\n"
       "reports backlog_foreign or backlog_unshared. It dismisses the\n"
-      "nodes that Redis does not know, and of stopped nodes whose writes are\n"
+      "nodes that Redis does not know, and the stopped nodes whose writes are\n"
       "not in the directory. Nodes then delete unused folders again, and\n"
       "messages whose files are missing count as lost.\n\n"
       "Never run it for a drill or a staging system that uses the live\n"

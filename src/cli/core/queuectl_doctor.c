@@ -16,8 +16,9 @@ const queuectl_command_t  queuectl_doctor_commands[] = {
       "level\n"
       "\"error\" or \"warn\". A \"note\" is advice, and \"unknown\" marks a "
       "setting that the\n"
-      "server cannot read. Needs the permission queues.diagnostics, but no "
-      "project.\n",
+      "server cannot read. Needs the permission queues.diagnostics on all "
+      "projects.\n"
+      "Each node reports what it sees, so run it against every node.\n",
       NULL, queuectl_doctor },
     { NULL, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, NULL }
 };

@@ -9,6 +9,11 @@
 #include "../text/queuectl_text.h"
 
 
+#define QUEUECTL_ACK_HELP                                                     \
+    "--ack acknowledges messages once they are written to stdout. If the\n"   \
+    "reader of a pipe crashes, they can be lost, so write to a file.\n\n"
+
+
 /* what became of one */
 
 typedef struct {

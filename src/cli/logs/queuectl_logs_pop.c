@@ -57,6 +57,7 @@ const queuectl_command_t  queuectl_logs_pop_commands[] = {
       "Unacknowledged messages are redelivered when their lease expires.\n"
       "WHEN is a timestamp such as 2026-08-01T12:00:00Z or an age such as\n"
       "2h.\n\n"
+      QUEUECTL_ACK_HELP
       "  queuectl logs pop orders --group billing --batch 10 --wait 20s\n"
       "  queuectl logs pop orders --group audit --from 2h\n"
       "  queuectl logs pop orders --group copy --all --ack --json > "

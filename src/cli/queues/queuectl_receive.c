@@ -82,8 +82,8 @@ const queuectl_command_t  queuectl_receive_commands[] = {
     { NULL, "receive", "QUEUE", 1, 1, QUEUECTL_API,
       "Receive messages and their receipt handles",
       "An unacknowledged message becomes visible again when its visibility\n"
-      "timeout expires. With --ack, it is deleted after it is written to\n"
-      "stdout.\n\n"
+      "timeout expires.\n\n"
+      QUEUECTL_ACK_HELP
       "  queuectl receive orders --max 10 --wait 20s\n"
       "  queuectl receive orders --ack --raw\n"
       "  queuectl receive orders --json | jq -r .receiptHandle\n",

@@ -104,7 +104,8 @@ const queuectl_command_t  queuectl_subscriptions_commands[] = {
       "Deliver a queue's messages to a webhook",
       "--url or --location is required. The signing secret is shown only "
       "once.\n"
-      "The flags marked \"Raw\" need --format raw.\n\n"
+      "The flags marked \"Raw\" need --format raw. Spaces in the line of\n"
+      "--signature-secret-file are part of the secret.\n\n"
       "  queuectl subscriptions create orders --url "
       "https://hooks.example.com/orders\n",
       queuectl_subscriptions_create_flags, queuectl_subscriptions_create },

@@ -47,6 +47,7 @@ const queuectl_command_t  queuectl_subs_pull_commands[] = {
     { "subs", "pull", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
       "Pull messages and print them with their ack ids",
       "An unacknowledged message is redelivered when its deadline expires.\n\n"
+      QUEUECTL_ACK_HELP
       "  queuectl subs pull billing --max 10 --wait 20s\n"
       "  queuectl subs pull photos --ack --raw > photo.jpeg\n"
       "  queuectl subs pull billing --max 100000 --ack --json > "
