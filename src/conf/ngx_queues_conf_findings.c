@@ -84,7 +84,8 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "the nodes do not have the same directory, so one cannot read the "
         "messages that the other writes to disk",
         "mount one directory at \"queues_backlog_path\" on every node; if one "
-        "of them already has message files, use that one" },
+        "of them already has message files, use that one; if several do, "
+        "first set \"queues_backlog\" to \"compress\" and drain their queues" },
 
     /* The backlog directory lacks another node's writes. */
     [NGX_QUEUES_CHECK_BACKLOG_UNSHARED] = {
@@ -94,7 +95,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "is removed",
         "copy all nodes' files into one directory and mount it on every node; "
         "if it was restored and no other copy is left, run \"queuectl backlog "
-        "adopt\"" },
+        "adopt\"; to merge separate copies, use \"rsync -au\"" },
 
     /* A node that Redis does not know has used the backlog directory. */
     [NGX_QUEUES_CHECK_BACKLOG_FOREIGN] = {
