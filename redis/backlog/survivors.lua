@@ -1,6 +1,10 @@
 -- Finds the few files of a folder that messages still refer to, so that a node can
 -- delete the others: see "Survivors" in docs/internals/backlog.md.
 --
+-- Nothing is deleted from a folder while over MAX_SURVIVORS of its messages are queued.
+-- A FIFO queue with over MAX_FIFO messages is not searched, so its folder stays until
+-- the folder's own messages and all older ones are gone.
+--
 -- A search reads each holder's messages in steps.  It starts again if the folder's
 -- record changes, as it does whenever a reference moves or a send uses the folder.
 -- Its state is JSON in the field s:FOLDER of root:bh:

@@ -4,10 +4,18 @@
 -- A cache keeps Redis at maxmemory.  Under a volatile-* policy, Redis rejects a
 -- write only when no expiring key is left, so a flood could evict the whole cache.
 -- That memory therefore counts as free only for a project with a memory limit,
--- and only while all projects together use less than CACHE_SHARE of maxmemory.  INFO
--- does not say how much can be evicted.  Until Redis has evicted a key, the memory
--- may be permanent data, so above STEPS_SHARE, projects may grow only by a small part
--- of that share.
+-- and only while all projects together use less than CACHE_SHARE of maxmemory.
+--
+-- INFO does not say how much can be evicted.  While evicted_keys is 0, as it also is
+-- after a restart, a failover or CONFIG RESETSTAT, the memory may be permanent data,
+-- whose writes would fail if webhooks filled Redis.  Projects then get only
+-- UNPROVEN_PART of that share:
+--
+-- * Above STEPS_SHARE, they can together grow by 2.5% of maxmemory, counted from their
+--   lowest total.  If a Redis of 1,000 MB passes 90% while they hold 60 MB, they can
+--   grow to 85 MB.  If they shrink to 40 MB, that limit falls to 65 MB.
+-- * While Redis is over half full, archive copies stop when the projects together
+--   use 1.25% of maxmemory.
 
 local Memory = ...
 local Context, Footprint = require('lib.context'), require('lib.footprint')

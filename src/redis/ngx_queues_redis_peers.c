@@ -4,6 +4,15 @@
  * lookup, or from other name servers, may belong to another Redis, which would
  * confirm sends that are then lost.  So each attempt asks the name's own
  * source, and uses anything else only if that fails or leads to a replica.
+ *
+ * The source depends on where the name was when nginx loaded its configuration:
+ *
+ *   /etc/hosts  None.  The address changes only at a reload.
+ *   DNS         The name servers in /etc/resolv.conf, in their order.  While
+ *               they fail or return a replica, "resolver" is asked too.
+ *   Nowhere     The source from before the reload, if that was DNS.  Otherwise
+ *               "resolver" and those name servers in turn, without search
+ *               domains, until one returns a working address.
  */
 
 #include "ngx_queues_redis_link.h"
