@@ -27,14 +27,6 @@ my %before = (
 queuectl --project acme/shop queues create reminders
 queuectl --project acme/shop send reminders 'call back' --delay 2d
 END
-    'docs/troubleshooting.md' => <<'END',
-export QUEUES_PROJECT=acme/shop
-queuectl queues create orders-dead
-queuectl queues create orders --dead-letter-queue orders-dead --max-receive-count 5
-queuectl send orders job
-queuectl dead-letter "$(queuectl receive orders --json | jq -r .receiptHandle)" \
-    --reason 'card declined'
-END
 );
 
 my %server = (
