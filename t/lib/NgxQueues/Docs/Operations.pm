@@ -23,7 +23,7 @@ my @elsewhere = (
 );
 
 my %before = (
-    'docs/sizing.md' => <<'END',
+    'docs/operate/cluster.md' => <<'END',
 queuectl --project acme/shop queues create reminders
 queuectl --project acme/shop send reminders 'call back' --delay 2d
 END
