@@ -260,7 +260,7 @@ for my $package (@packages) {
 
 sh('rm ' . join ' ', map { basename($_) } @packages);
 
-my ($install, $upgrade) = lines('Upgrade', 0);
+my ($install, $upgrade) = split /\n/, block('docs/upgrading.md', qr/^apt-get install/);
 
 like($install, qr/^apt-get install /, 'an upgrade');
 sh($install, 120);

@@ -9,6 +9,7 @@ use warnings;
 my @elsewhere = (
     (map { ['docs/deploy.md', $_, qr/./, 't/deb/deploy.t'] } qw/sh nginx yaml/),
     ['docs/install.md', 'sh', qr/./, 't/deb/packages.t'],
+    ['docs/upgrading.md', 'sh', qr/^apt-get install/, 't/deb/packages.t'],
     (map { ['docs/docker.md', $_, qr/./, 't/deb/image_compose.t'] } qw/sh yaml/),
     ['docs/kubernetes.md', 'sh', qr/./, 't/deb/kubernetes.t'],
     (map { ["docs/examples/$_/README.md", 'sh', qr/./, 't/docs/examples.t'] }
