@@ -14,7 +14,8 @@
 -- holder, part, cursor   Its position
 -- names    The files that it has found
 -- witness  The key, the id and the kind of queue of the last reference that it has
---          found.  When that message leaves, the next search is due.
+--          found.  When that message leaves, the next search is due, so messages that
+--          stay for months do not delay the release.
 
 local Survivors = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -8,6 +8,10 @@
 -- been received.  Receives and acks never touch the hash, so a reader checks each
 -- entry, and maintenance deletes those whose message has left.  The hash is in the
 -- maintenance schedule as "k:Q:G".
+--
+-- Maintenance scans the hash only if it has clearly more entries than the delayed
+-- stream, so jobs that wait for months cause no scans.  In a project with a memory
+-- limit, sends take part in that cleanup.
 
 local KeyIndex = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

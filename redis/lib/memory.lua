@@ -1,5 +1,14 @@
 -- Redis checks maxmemory only before a function starts.  A function that
--- writes a lot, or multiplies its input, checks here before its first write.
+-- writes a lot, or multiplies its input, checks here before its first write:
+--
+--     stored data + B          <= maxmemory
+--     stored data + B * copies <= PEAK_SHARE * maxmemory
+--
+-- B is the size times ROUNDING.  copies is 1, or 3 with AOF or replication, or 4 with
+-- both.  A publish is checked above 1 MiB, counting all copies, and a Queen write above
+-- 256 KiB.  By calculation, an empty 256 MB Redis accepts a publish of about 200 MB, or
+-- 75 MB with AOF or replication, or 57 MB with both.  With AOF, it accepts a Queen
+-- message of 40 MB.
 --
 -- A cache keeps Redis at maxmemory.  Under a volatile-* policy, Redis rejects a
 -- write only when no expiring key is left, so a flood could evict the whole cache.

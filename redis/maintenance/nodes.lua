@@ -15,6 +15,20 @@
 -- advanced   When it reported that
 -- doubting   Since when it has not seen some node's writes, or 0
 -- retired    When its file began to be removed, or 0
+--
+-- - A node announces its token before it writes its first file.  A node that has no
+--   files to write or read keeps no token, so unused directories need not be shared.
+-- - Each missing file and each batch of removals gets a new comparison, because a mount
+--   or Redis can be replaced at any time.
+-- - A stopped node's token counts too.  Another node retires it only after seeing its
+--   last write, and then stands for it.
+-- - If a node's own file is gone or older than its last write, the node takes a new
+--   token.  The old one remains as evidence.
+-- - A directory without folders needs no adoption.  Redis records its unknown tokens.
+--   If one of them advances after a folder has appeared, or for more than UNSHARED, it
+--   belongs to another deployment and is reported.
+-- - Tokens are compared only within one directory id.  agreement.lua compares the ids
+--   of running nodes.
 
 local Nodes = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -4,6 +4,11 @@
 --     rt    The bucket: see lib/rate.lua
 --     rh    When a receive last had to wait for a token (ms)
 --     rq    "WORKER TIME " for each nginx worker that has booked the time of a token
+--
+-- Because of the bookings, one worker asks for each token.  A booking reserves nothing,
+-- and every waiting worker looks again within a second of the next token.  A change of
+-- the limit or a returned token always broadcasts.  A notified worker that finds no
+-- token has not seen the queue empty, so it must still pass its notification on.
 
 local RateLimit = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

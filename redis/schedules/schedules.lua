@@ -6,6 +6,14 @@
 -- that has been unused for longest.  So if a removed one returns unchanged, the
 -- gap counts as downtime.  The node whose offer is accepted counts the runs
 -- between the old and the new "through" as missed.
+--
+-- Redis also decides whether a run is later than catch_up= allows.  Such a run moves
+-- "through" without a message, so one node reports it and none sends it afterwards.
+--
+-- If a worker's first call finds that a declared schedule's timing has changed,
+-- "through" moves to the present, so a new expression does not send a run from the
+-- past.  Later calls skip this comparison, because nodes with different configurations
+-- would otherwise discard each other's runs.
 
 local Schedules = ...
 local Fifo, FifoRequests = require('fifo.fifo'), require('fifo.send_requests')
