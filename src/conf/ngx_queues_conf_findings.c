@@ -95,7 +95,8 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "is removed",
         "copy all nodes' files into one directory and mount it on every node; "
         "if it was restored and no other copy is left, run \"queuectl backlog "
-        "adopt\"; to merge separate copies, use \"rsync -au\"" },
+        "adopt\"; never adopt before you have merged all copies, as with "
+        "\"rsync -au\"" },
 
     /* A node that Redis does not know has used the backlog directory. */
     [NGX_QUEUES_CHECK_BACKLOG_FOREIGN] = {
@@ -104,7 +105,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "emptied; no folder is removed",
         "give a drill or a staging system its own copy of the directory; once "
         "only this deployment uses it, and Redis has the right data, run "
-        "\"queuectl backlog adopt\"" },
+        "\"queuectl backlog adopt\"; if Redis lacks data, restore it first" },
 
     /* Backlog files are missing or damaged. */
     [NGX_QUEUES_CHECK_BACKLOG_LOSS] = {

@@ -44,8 +44,8 @@ const queuectl_command_t  queuectl_backlog_commands[] = {
       "any remain. A missing folder is needed by a queue, but has no file in\n"
       "this node's directory. A forgotten folder is over a minute old, and\n"
       "Redis does not know it. --json prints one line per folder. Needs the\n"
-      "permission queues.diagnostics on all projects. It does not notice a\n"
-      "single missing file.\n\n"
+      "permission queues.diagnostics on all projects. The check does not\n"
+      "notice a single missing file.\n\n"
       "Before you use --remove, make sure that Redis has the right data: an\n"
       "empty Redis has forgotten every folder. It asks for confirmation unless\n"
       "you pass --yes, and also needs queues.backlog.manage.\n",

@@ -35,7 +35,7 @@ queuectl_queues_call_since(queuectl_t *q, const char *version,
     queuectl_error("the server may be too old: this command needs version %s "
                    "or later (not_found, %ld)\n"
                    "If all nodes have that version, check that nginx has a "
-                   "location for this command's API.", version, a->status);
+                   "queues_api location.", version, a->status);
 
     return QUEUECTL_NOT_FOUND;
 }

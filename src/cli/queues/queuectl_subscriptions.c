@@ -40,7 +40,7 @@ static queuectl_exit_e queuectl_subscriptions_secret(queuectl_t *q,
     { "signature", 0, QUEUECTL_TEXT, "NAME",                                  \
       "Raw: also sign with this queues_signature" },                          \
     { "signature-secret-file", 0, QUEUECTL_TEXT, "FILE",                      \
-      "With --signature: its secret, on one line (- for stdin)" },            \
+      "Secret for --signature: one line, not trimmed (- for stdin)" },        \
     { "report-queue", 0, QUEUECTL_TEXT, "QUEUE",                              \
       "Raw: send a report of each attempt to this queue" },                   \
     { "delivery-timeout", 0, QUEUECTL_SECONDS, "TIME",                        \
@@ -104,8 +104,7 @@ const queuectl_command_t  queuectl_subscriptions_commands[] = {
       "Deliver a queue's messages to a webhook",
       "--url or --location is required. The signing secret is shown only "
       "once.\n"
-      "The flags marked \"Raw\" need --format raw. Spaces in the line of\n"
-      "--signature-secret-file are part of the secret.\n\n"
+      "The flags marked \"Raw\" need --format raw.\n\n"
       "  queuectl subscriptions create orders --url "
       "https://hooks.example.com/orders\n",
       queuectl_subscriptions_create_flags, queuectl_subscriptions_create },
