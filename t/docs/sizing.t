@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# The figures of docs/sizing.md follow from docs/benchmarks.md, and its example
-# projects have the slots that it shows.
+# The figures of docs/sizing.md follow from docs/benchmarks.md, and the example
+# projects of docs/operate/cluster.md have the slots that it shows.
 
 use strict;
 use warnings;
@@ -80,9 +80,10 @@ $measured->[3] = 1e6 / 400_000 * ($benchmarks =~ /400,000 webhooks took ([\d.]+)
 is_near($bytes{"`$modes[$_]`"}, number($measured->[$_ + 1]), "a webhook with $modes[$_]")
     for 0 .. $#modes;
 
+my $cluster = slurp("$NgxQueues::Process::top/docs/operate/cluster.md");
 my $redis = NgxQueues::RedisServer->new(port => 1, config => [
     '--cluster-enabled', 'yes', '--cluster-port', free_port()]);
-my @first_slots = $sizing =~ /(\d+)–\d+, (\d+)–\d+ and (\d+)–16383/;
+my @first_slots = $cluster =~ /(\d+)–\d+, (\d+)–\d+ and (\d+)–16383/;
 
 sub slot { return $redis->command('CLUSTER', 'KEYSLOT', "ngxq:{$_[0]}") }
 
@@ -97,10 +98,10 @@ sub shard_count {
     return scalar uniq @shards;
 }
 
-my %shown = $sizing =~ /KEYSLOT 'ngxq:\{(\S+)\}' +# (\d+)/g;
+my %shown = $cluster =~ /KEYSLOT 'ngxq:\{(\S+)\}' +# (\d+)/g;
 
 is($shown{$_}, slot($_), "the slot of $_") for sort keys %shown;
 is(shard_count(keys %shown), 3, 'each service has a shard');
-is(shard_count($sizing =~ m{`(acme/orders-\d)`}g), 3, 'so has each part of a queue');
+is(shard_count($cluster =~ m{`(acme/orders-\d)`}g), 3, 'so has each part of a queue');
 
 done_testing;
