@@ -8,7 +8,7 @@ use warnings;
 use Exporter 'import';
 
 our @EXPORT = qw/median cpu_of cpu ratio numbers micro share section row note
-                 report markdown/;
+                 report summary_table/;
 
 my @COLUMNS = ('Workload', 'Rate/s', 'nginx µs', 'Redis µs', 'Client CPU',
                'Result', 'Target');
@@ -91,6 +91,8 @@ sub share {
 
 # row(what => …, rate => …, cpu => [[nginx, Redis], …], load => [shares],
 #     values => [text, met or not or undef, target] …)
+#
+# With "internal => 1", the manual omits the row.
 
 sub row {
     my ($what, %row) = @_;
@@ -103,7 +105,18 @@ sub note { push @notes, @_ }
 
 # Starts a new table.
 
-sub section { push @sections, { title => $_[0], rows => [] } }
+sub section { push @sections, { title => $_[0], rows => [], summaries => [] } }
+
+# Adds a table with its own columns before the section's rows.
+
+sub summary_table {
+    my ($caption, $header, @rows) = @_;
+
+    push @{ $sections[-1]{summaries} },
+         "$caption:\n\n" . markdown($header, ['---', ('---:') x $#$header], @rows) if @rows;
+
+    return;
+}
 
 # The results as Markdown.
 
@@ -114,18 +127,28 @@ sub report {
 
     return join "\n", (map { "$_\n" } @notes),
         "Targets met: $met of " . @targets . ".\n",
-        map { table($_) } grep { @{ $_->{rows} } } @sections;
+        map { tables($_, $_->{rows}) } @sections;
 }
 
-sub table {
-    my ($section) = @_;
+sub published_tables {
+    return join "\n", map {
+        tables($_, [grep { !$_->{internal} } @{ $_->{rows} }], 'Client CPU', 'Target')
+    } @sections;
+}
 
-    my @rows = map { [cells($_)] } @{ $section->{rows} };
+sub tables {
+    my ($section, $rows, @omitted_columns) = @_;
+
+    my %is_omitted = map { $_ => 1 } @omitted_columns;
+    my @rows = map { [cells($_)] } @$rows;
     my @used = grep { my $column = $_; grep { length $_->[$column] } @rows }
-                    0 .. $#COLUMNS;
+               grep { !$is_omitted{ $COLUMNS[$_] } } 0 .. $#COLUMNS;
+    my @tables = @{ $section->{summaries} };
 
-    return "### $section->{title}\n\n" . markdown(map { [@$_[@used]] }
-        \@COLUMNS, ['---', ('---:') x 4, '---', '---'], @rows);
+    push @tables, markdown(map { [@$_[@used]] }
+        \@COLUMNS, ['---', ('---:') x 4, '---', '---'], @rows) if @rows;
+
+    return @tables ? ("## $section->{title}\n", @tables) : ();
 }
 
 sub markdown {

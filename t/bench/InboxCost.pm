@@ -167,15 +167,27 @@ sub measure {
         push @to_proxy, $totals{this} / total($runs{proxy}[-1]);
     }
 
-    row("$kilobytes KB: $_->[0]", cpu => [cpu(1, '', @{ $runs{ $_->[1] } })])
-        for ['`proxy_pass`', 'proxy'], ['bare function, append', 'append'],
-            ['bare function, read and delete', 'take'],
-            ['arrival, baseline', 'baseline arrival'], ['arrival', 'this arrival'],
-            ['delivery, baseline', 'baseline delivery'], ['delivery', 'this delivery'];
+    my $cost_row = sub {
+        my ($title, $run, @options) = @_;
 
-    return row("$kilobytes KB: arrival and delivery", values => [
-        share(median(@to_proxy), '`proxy_pass`'),
-        share(median(@to_baseline), 'the baseline', $target)]);
+        row("$kilobytes KB: $title", cpu => [cpu(1, '', @{ $runs{$run} })], @options);
+    };
+
+    $cost_row->('`proxy_pass`', 'proxy');
+    $cost_row->('bare function, append', 'append', internal => 1);
+    $cost_row->('bare function, read and delete', 'take', internal => 1);
+
+    for my $phase (qw/arrival delivery/) {
+        $cost_row->("$phase, baseline", "baseline $phase", internal => 1);
+        $cost_row->($phase, "this $phase");
+    }
+
+    my $both = "$kilobytes KB: arrival and delivery";
+
+    row($both, values => [share(median(@to_proxy), '`proxy_pass`')]);
+
+    return row($both, internal => 1,
+               values => [share(median(@to_baseline), 'the baseline', $target)]);
 }
 
 # "return" alone would respond before it has the body, and mirror reads it.

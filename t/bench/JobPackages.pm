@@ -1,7 +1,6 @@
 package JobPackages;
 
-# The Node.js package beside BullMQ, and the Python package beside Celery. Its
-# tables are those of docs/benchmarks.md.
+# The Node.js package beside BullMQ, and the Python package beside Celery.
 
 use strict;
 use warnings;
@@ -52,7 +51,7 @@ sub parts {
 }
 
 sub summary {
-    Jobs::table(@$_) for @tables;
+    summary_table(@$_) for @tables;
 
     return;
 }
@@ -66,8 +65,8 @@ sub workload {
 sub target_row {
     my ($label, $value, $target) = @_;
 
-    return row($label, values => [[sprintf('%.2f', $value),
-                                   $target ? ($value <= $target, "<= $target") : ()]]);
+    return row($label, internal => 1,
+               values => [[sprintf('%.2f', $value), $target ? ($value <= $target, "<= $target") : ()]]);
 }
 
 # Polls reach their idle length within the first round, which does not count.

@@ -1,7 +1,7 @@
 package Jobs;
 
 # An ordinary job queue beside BullMQ: a retry policy, consumers that wait, and
-# several nginx workers. Its tables are those of docs/benchmarks.md.
+# several nginx workers. Its clients use plain HTTP.
 
 use strict;
 use warnings;
@@ -98,7 +98,7 @@ sub measure {
             $result->{$figure} = median(map { $_->{$figure} } @{ $runs{$name} });
         }
 
-        row("$title, $name", cpu => [@$result{qw/nginx redis/}], values => [
+        row("$title, $name", internal => 1, cpu => [@$result{qw/nginx redis/}], values => [
             micro($result->{node}, 'in Node.js'),
             [sprintf '%.2f Redis calls', $result->{calls}]]);
     }
@@ -147,7 +147,7 @@ sub calls {
 
     my $ratio = $many->{calls} / $one->{calls};
 
-    return row('Redis calls per job, 16 workers ÷ 1 worker',
+    return row('Redis calls per job, 16 workers ÷ 1 worker', internal => 1,
                values => [[sprintf('%.2f', $ratio), $ratio <= 1.2, '<= 1.2']]);
 }
 
@@ -161,15 +161,6 @@ sub summary {
     waiting_table();
 
     return;
-}
-
-sub table {
-    my ($caption, $header, @rows) = @_;
-
-    return if !@rows;
-
-    return note("$caption:\n\n"
-                . markdown($header, ['---', ('---:') x $#$header], @rows));
 }
 
 sub workers_of {
@@ -204,8 +195,8 @@ sub ratio_table {
         }
     }
 
-    return table('CPU per job ÷ BullMQ ' . JobSetup::bullmq_version()
-                 . ', median of ' . round_count() . ' rounds',
+    return summary_table('CPU per job ÷ BullMQ ' . JobSetup::bullmq_version()
+                         . ', median of ' . round_count() . ' rounds',
         ['', (map { $WORKLOADS{$_}{title} } @parts), 'Geometric mean'], @rows);
 }
 
@@ -227,8 +218,8 @@ sub cost_table {
         } selected(qw/bullmq minimal-1 minimal-8/);
     }
 
-    return table('Per job, with the minimal client',
-                 ['', map { $WORKLOADS{$_}{title} } @parts], @rows);
+    return summary_table('Per job, with the minimal client',
+                         ['', map { $WORKLOADS{$_}{title} } @parts], @rows);
 }
 
 sub memory_and_delay_table {
@@ -249,8 +240,8 @@ sub memory_and_delay_table {
                      sprintf '%.2f', $ours->{$figure} / $theirs->{$figure}];
     }
 
-    return table('Memory, and the delay at 100 jobs per second',
-                 ['', 'ngx_queues', 'BullMQ', 'Ratio'], @rows);
+    return summary_table('Memory, and the delay at 100 jobs per second',
+                         ['', 'ngx_queues', 'BullMQ', 'Ratio'], @rows);
 }
 
 sub waiting_table {
@@ -271,7 +262,7 @@ sub waiting_table {
         }
     }
 
-    return table('Per job, with 40 waiting consumers',
+    return summary_table('Per job, with 40 waiting consumers',
         ['Jobs', 'nginx µs', 'Redis µs', 'Redis calls', 'Share of a Redis core'],
         @rows);
 }

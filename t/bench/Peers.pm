@@ -1,8 +1,8 @@
 package Peers;
 
-# ngx_queues beside NATS JetStream and beanstalkd: the table and the chart of
-# docs/benchmarks.md. Ratios are quotients of the printed medians, so that
-# readers can check them.
+# ngx_queues beside NATS JetStream and beanstalkd: a table, and the chart of
+# docs/benchmarks.md. Ratios are quotients of the printed medians,
+# so that readers can check them.
 
 use strict;
 use warnings;
@@ -96,6 +96,7 @@ sub compare {
                          sprintf '%.2e', Compare::median_of('rate', $own);
 
             row("$workload, $name", numbers(1, '', @$own),
+                internal => $index > 0 && $index < @$brokers,
                 $index ? (cpu => undef) : (), values => [micro($cost)]);
             Chart::bar($workload, $name, $cost)
                 if !$options{suffix} && $index < @$brokers;
@@ -126,7 +127,7 @@ sub with_targets {
         my ($mode, $name, $limit) = @$target;
         my $base = $costs->{ $mode eq 'work' ? 'consume' : $mode };
 
-        row('Target: ' . sprintf($LABEL{$mode}, $options{batch} // 1),
+        row('Target: ' . sprintf($LABEL{$mode}, $options{batch} // 1), internal => 1,
             values => [share($costs->{$mode}{$OURS} / $base->{ $peer{$name} },
                              $peer{$name}, $limit)]);
     }
@@ -200,15 +201,12 @@ sub publish_latency {
 }
 
 sub summary {
-    return if !@table;
-
     my @rows = map {
         [$_->{workload}, map { $_ // '' } @{ $_->{columns} }{@columns}]
     } @table;
 
-    return note("Server CPU per message in µs (messages per second):\n\n"
-                . markdown(['Workload', @columns], ['---', ('---:') x @columns],
-                           @rows));
+    return summary_table('Server CPU per message in µs (messages per second)',
+                         ['Workload', @columns], @rows);
 }
 
 1;

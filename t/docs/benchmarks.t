@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The README's figures are those of docs/benchmarks.md.
+# The figures in the README and in docs/benchmarks.md are those of the results.
 
 use strict;
 use warnings;
@@ -11,7 +11,8 @@ use NgxQueues::Process 'slurp';
 
 my $top = $NgxQueues::Process::top;
 my ($summary) = slurp("$top/README.md") =~ /^## Performance\n(.*?)^## /ms;
-my $benchmarks = slurp("$top/docs/benchmarks.md");
+my $benchmarks = slurp("$top/docs/benchmark-results.md");
+my $page = slurp("$top/docs/benchmarks.md");
 
 # The cells of the first row with this name.
 
@@ -22,13 +23,17 @@ sub row {
     return split / \| /, $cells;
 }
 
-is_deeply([$summary =~ /(\d+,\d+)/g],
-          [map { (row($_))[0] =~ s/.*\(|\)//gr } 'Send 1', 'Send 10'], 'sends per second');
+my @rates = map { (row($_))[0] =~ s/.*\(|\)//gr } 'Send 1', 'Send 10';
 
-$benchmarks =~ s/.*^## The packages//ms;
+is_deeply([/accept (\S+) .* or (\S+) in batches/], \@rates, 'sends per second') for $summary, $page;
+
+($_) = /^## The packages\n(.*?)^#/ms for $benchmarks, $page;
 
 is_deeply([$summary =~ /([\d.]+) times/g],
           [map { (row($_))[0] } 'Ten concurrent senders', 'One sequential sender, concurrency 1'],
           'the Node.js package beside BullMQ');
+
+ok(index($benchmarks, "| $_ |") > 0, "the packages' results have the ratio $_")
+    for $page =~ /\d\.\d\d/g;
 
 done_testing;

@@ -1,19 +1,21 @@
 #!/usr/bin/perl
 
-# The figures of docs/sizing.md follow from docs/benchmarks.md, and the example
+# The figures of docs/sizing.md follow from the benchmark results, and the example
 # projects of docs/operate/cluster.md have the slots that it shows.
 
 use strict;
 use warnings;
 
-use List::Util 'uniq';
+use List::Util qw/sum uniq/;
 use Test::More;
 
 use NgxQueues::Process qw/slurp free_port/;
 use NgxQueues::RedisServer;
 
 my $sizing = slurp("$NgxQueues::Process::top/docs/sizing.md");
-my $benchmarks = slurp("$NgxQueues::Process::top/docs/benchmarks.md");
+my $benchmarks = slurp("$NgxQueues::Process::top/docs/benchmark-results.md");
+
+sub cells { return map { s/^ +| +$//gr } $_[0] =~ /\|([^|]+)/g }
 
 # The rows of the first table under a heading, without its header.
 
@@ -23,7 +25,7 @@ sub table {
     my ($table) = $page =~ /^#+ \Q$heading\E\n.*?^\| -[^\n]*\n((?:\|[^\n]*\n)+)/ms
         or die "no table under \"$heading\"\n";
 
-    return map { [map { s/^ +| +$//gr } /\|([^|]+)/g] } split /\n/, $table;
+    return map { [cells($_)] } split /\n/, $table;
 }
 
 sub number { return $_[0] =~ tr/,//dr }
@@ -35,50 +37,63 @@ sub is_near {
                   "$name: $shown is about " . int $exact);
 }
 
-my (%redis_microseconds, $kind);
+# Returns the cell of a benchmark in the named column.
 
-for my $row (table($benchmarks, 'Figures for sizing')) {
-    $kind = $row->[0] || $kind;
-    $redis_microseconds{$kind}{ $row->[1] } = $row->[3];
+sub result {
+    my ($workload, $column) = @_;
+
+    for my $table (grep { /^\| \Q$workload\E \|/m } split /\n\n/, $benchmarks) {
+        my ($header, $row) = $table =~ /\A(.*)(?s:.*)^(\| \Q$workload\E \|.*)/m;
+        my %cells;
+
+        @cells{ cells($header) } = cells($row);
+
+        return number($cells{$column}) if $cells{$column};
+    }
+
+    die "no benchmark \"$workload\" has \"$column\"\n";
 }
+
+sub redis_cost { return sum map { result($_, 'Redis µs') } @_ }
+
+my %suffixes = (Standard => 'ngx_queues', FIFO => 'FIFO with 1,000 groups', Delayed => 'delayed');
 
 for my $row (table($sizing, 'The ceiling of one queue')) {
     my ($messages, $send, $consume, $ceiling) = @$row;
-    my @costs = map {
-        $redis_microseconds{$messages}{$_} // die "no benchmark of $messages, $_\n"
-    } $send, $consume;
+    my ($kind) = split ' ', $messages;
 
-    is_near($ceiling, 1e6 / ($costs[0] + $costs[1]), "$messages, $send, $consume");
+    $consume =~ s/(\d+), then ack/+ ack $1/ if $kind ne 'Standard';
+    is_near($ceiling, 1e6 / redis_cost(map { "$_, $suffixes{$kind}" } $send, $consume),
+            "$messages, $send, $consume");
 }
 
 my %example = map { $_->[0] => $_ } table($sizing, 'A job queue');
-my %waiting = map { $_->[0] => $_->[2] } table($benchmarks, 'Waiting consumers');
 
-for my $workers ('1 worker', '8 workers') {
-    my $cost = number($waiting{"500 per second, 1,000 bytes, $workers"});
-    my $row = $example{'Redis CPU, ' . $workers =~ s/ / nginx /r};
+for my $case (['one producer and one worker', '8 nginx workers'],
+              ['140 separate clients', '8 workers'])
+{
+    my ($clients, $workers) = @$case;
+    my $cost = redis_cost("500 per second, 1,000 bytes, $workers");
+    my $row = $example{"Redis CPU, $clients"};
 
-    is_near($row->[1] =~ /× ([\d,]+)/, $cost, "µs per job, $workers");
-    is_near($row->[2] =~ /([\d.]+)%/, 500 * $cost / 1e4, "percent of a core, $workers");
+    is_near($row->[1] =~ /× ([\d,]+)/, $cost, "µs per job, $clients");
+    is_near($row->[2] =~ /([\d.]+)%/, 500 * $cost / 1e4, "percent of a core, $clients");
 }
 
-my @ten_kilobytes = map { $_->[2] =~ /\+ (\d+)/ }
-                    grep { $_->[0] =~ /^(?:Arrival|Delivery)$/ }
-                    table($benchmarks, 'The webhook inbox');
 my ($webhooks) = $sizing =~ /about ([\d,]+) webhooks of 10 KB per second/;
 
-is_near($webhooks, 1e6 / ($ten_kilobytes[0] + $ten_kilobytes[1]), 'webhooks per second');
+is_near($webhooks, 1e6 / redis_cost('10 KB: arrival', '10 KB: delivery'), 'webhooks per second');
 
-my ($measured) = grep { $_->[0] eq 'Redis bytes per webhook' }
-                 table($benchmarks, 'Long backlogs');
 my %bytes = map { $_->[0] => $_->[1] } table($sizing, 'A webhook inbox');
-my @modes = qw/off compress disk/;
+
+is_near($bytes{$_}, result("Bytes per webhook, standard, $_", 'Result') =~ /(\d+)/,
+        "a webhook with $_") for '`off`', '`compress`';
 
 # The few bytes of "disk" are measured most exactly in the largest backlog.
-$measured->[3] = 1e6 / 400_000 * ($benchmarks =~ /400,000 webhooks took ([\d.]+) MB/)[0];
 
-is_near($bytes{"`$modes[$_]`"}, number($measured->[$_ + 1]), "a webhook with $modes[$_]")
-    for 0 .. $#modes;
+my ($megabytes) = result('Backlog of 400,000 webhooks, `maxmemory 256mb`', 'Result') =~ /([\d.]+)/;
+
+is_near($bytes{'`disk`'}, 1e6 * $megabytes / 400_000, 'a webhook with `disk`');
 
 my $cluster = slurp("$NgxQueues::Process::top/docs/operate/cluster.md");
 my $redis = NgxQueues::RedisServer->new(port => 1, config => [
