@@ -191,7 +191,7 @@ sub job_features {
     subtest "the job pages in $language" => sub {
         my %responses = map { $_ => [$self->follow(job_steps($_, $language))] } @JOB_FEATURES;
         my ($by_id, undef, $sent, $repeated) = map { $_->{messages}[0] } @{ $responses{duplicates} };
-        my ($stored) = $self->{shell}->run(". run/env\nqueuectl messages search indexing --ids");
+        my ($stored) = $self->{shell}->run(". run/env\nqueuectl messages search indexing product --ids");
 
         like($stored->{out}, qr/^\Q$by_id->{messageId}\E$/m, 'a duplicate gets the first id');
         is($repeated->{messageId}, $sent->{messageId}, 'and so does a repeated send');

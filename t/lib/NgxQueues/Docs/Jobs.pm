@@ -23,8 +23,8 @@ holds() {
     [ "$(jq -s "$1" <<< "$json")" = true ] || { echo "not $1: $json"; return 1; }
 }
 queue() { queuectl queues get "$1" --json | holds ".[0] | $2"; }
-stored() { queuectl messages search "$1" --json | holds "$2"; }
-received() { queuectl receive "$1" --json | holds "$2"; }
+stored() { queuectl messages search "$1" --since 1h --json --quiet | holds "$2"; }
+received() { queuectl receive "$1" --json --quiet | holds "$2"; }
 eventually() {
     for _ in {1..150}; do "$@" >/dev/null 2>&1 && return; sleep 0.2; done
     "$@"
