@@ -197,7 +197,7 @@ def parameters(source: str, name: str) -> Rows:
 def response(source: str, path: str, *expanded: str) -> Rows:
     """Omits inherited fields, and those without a description."""
     yield ["Field", "Meaning"]
-    schema = find_schema(source, path) | {"allOf": []}
+    schema: Schema = find_schema(source, path) | {"allOf": []}
     for name, field in fields(schema, expanded):
         if meaning(field):
             yield [code(name), meaning(field)]

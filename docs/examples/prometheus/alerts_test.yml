@@ -205,7 +205,7 @@ tests:
               instance: b
             exp_annotations:
               summary: b cannot reach Redis
-              description: Clients get 503. Check the nginx error log, the Redis log and INFO.
+              description: "Clients get 503. Check the nginx error log, the Redis log and INFO. See docs/troubleshooting.md#503-responses."
 
   - name: one of two workers hears no hints
     interval: 1m
@@ -229,7 +229,7 @@ tests:
               kind: hints
             exp_annotations:
               summary: Workers of a lack a connection to Redis (hints)
-              description: Without the commands or sends connection, requests get 503. Without the hints connection, long polls see new messages late.
+              description: "Without the commands or sends connection, requests get 503. Without the hints connection, long polls see new messages late. See docs/troubleshooting.md#503-responses."
 
   - name: Redis checks fail
     interval: 1m
@@ -272,7 +272,7 @@ tests:
           - exp_labels: { severity: critical, instance: a, check: disk_error }
             exp_annotations:
               summary: The Redis of a cannot write to its disk
-              description: Redis may reject writes, and a crash loses messages. Check the disk and the Redis log.
+              description: "Redis may reject writes, and a crash loses messages. Check the disk and the Redis log. Run 'queuectl doctor' for the fix."
       - alertname: QueuesRedisRisk
         eval_time: 1m
       - alertname: QueuesRedisRisk
@@ -288,7 +288,7 @@ tests:
           - exp_labels: { severity: critical, shard: "full:6379" }
             exp_annotations:
               summary: Redis full:6379 uses 97% of maxmemory
-              description: A full Redis rejects all sends. Drain or purge queues, or raise maxmemory.
+              description: "A full Redis rejects all sends. Drain or purge queues, or raise maxmemory. See docs/operate/memory.md."
 
   - name: Redis is slow
     interval: 1m
@@ -313,7 +313,7 @@ tests:
               instance: a
             exp_annotations:
               summary: Redis did not respond to a within queues_redis_timeout
-              description: 5 commands timed out in five minutes. Clients got 503, but their operations may have run.
+              description: "5 commands timed out in five minutes. Clients got 503, but their operations may have run. See docs/troubleshooting.md#503-responses."
       - alertname: QueuesRedisOverdue
         eval_time: 15m
       - alertname: QueuesRedisSlow
@@ -393,7 +393,7 @@ tests:
           - exp_labels: { severity: warning, outcome: skipped }
             exp_annotations:
               summary: Requests were stored without a copy in their archive (skipped)
-              description: They cannot be replayed. The error log names the archive and the cause.
+              description: "They cannot be replayed. The error log names the archive and the cause. See docs/guides/replay.md."
 
   - name: endpoints fail
     interval: 1m
@@ -433,7 +433,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a, shard: "r2:6379", kind: commands }
             exp_annotations:
               summary: a cannot reach Redis shard r2:6379
-              description: The projects on this shard get 503.
+              description: "The projects on this shard get 503. See docs/troubleshooting.md#503-responses."
 
   - name: a project nears its memory limit
     interval: 1m
