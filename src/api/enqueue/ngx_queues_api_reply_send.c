@@ -40,6 +40,8 @@ ngx_queues_api_reply_is_replaced(ngx_str_t *name)
 }
 
 
+/* Each worker warns once per directive. */
+
 static ngx_uint_t
 ngx_queues_api_reply_drops_cookies(ngx_queues_api_enqueue_t *conf,
     ngx_log_t *log)
@@ -62,8 +64,8 @@ ngx_queues_api_reply_drops_cookies(ngx_queues_api_enqueue_t *conf,
 
         ngx_log_error(NGX_LOG_WARN, &plain, 0,
                       "\"queues_enqueue %V\" dropped the Set-Cookie header of "
-                      "a reply, so sessions and CSRF checks fail; to pass "
-                      "cookies, add \"header=Cookie\", which stores them "
+                      "a reply; if clients need it for sessions or CSRF "
+                      "checks, add \"header=Cookie\", which stores cookies "
                       "unencrypted", &conf->address.path);
     }
 
