@@ -113,7 +113,8 @@ LONG_TESTS += $(filter-out \
 TOOL_TESTS := $(call tests,admin/prometheus admin/agreement admin/alerts backlog/mount \
     compat/grpc compat/*/*package* dashboard/dashboard dashboard/site \
     docs/adoption docs/backup* docs/cli_docs docs/docs docs/examples docs/guides_* \
-    docs/flows docs/harness docs/node docs/openapi docs/python docs/readme docs/run docs/shapes \
+    docs/flows docs/generated docs/harness docs/node docs/openapi docs/python \
+    docs/readme docs/run docs/shapes \
     enqueue/*client gates/apps* packages/* \
     pubsub/*client pubsub/grpc_* pubsub/push_oidc \
     push/*client push/clients push/location_modules push/location_php \

@@ -203,7 +203,7 @@ like(in_shell("curl -sS http://127.0.0.1:8000/webhooks -d 'an event'\n",
               'python3 docs/guides/queues/print_request.py 3000'),
      qr/^an event/m, "the README's inbox delivers to an application in the shell");
 
-my ($save_secret, @try) = (commands('docs/guides/providers.md'))[0 .. 2];
+my ($save_secret, @try) = (commands('docs/guides/providers.md'))[0, 2, 3];
 my ($signature, $location) = split /\n\n/,
     block('docs/guides/providers.md', qr/verify=payments/);
 

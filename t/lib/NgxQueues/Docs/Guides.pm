@@ -146,20 +146,6 @@ sub client {
     return NgxQueues::Client->new(port => $self->{ports}{$port}, %options);
 }
 
-# A reader waits for a worker before looking at the result. The queue may not
-# exist yet, and "jq -e" of version 1.6 succeeds without input.
-
-sub await_worker {
-    my ($queue, $acknowledged) = @_;
-
-    return <<"END";
-until queuectl queues get $queue --json \\
-      | jq '.counts.retrying == 1 and .totals.acknowledged == $acknowledged' | grep true; do
-    sleep 0.1
-done
-END
-}
-
 sub jobs {
     my ($self) = @_;
 
@@ -208,7 +194,6 @@ sub readme_parts {
     my @parts = [];
 
     for my $block (grep { $_->{text} !~ /^make run\b/m } blocks('README.md')) {
-        $block->{text} =~ s/^sleep \d+ +# until both jobs .*\n/await_worker('signups', 1)/me;
         push @parts, [] if $block->{kind} eq 'sh' && $block->{text} =~ /:800[07]/;
         push @{ $parts[-1] }, $block;
     }
@@ -342,14 +327,15 @@ sub enqueue {
 sub stripe {
     my ($self) = @_;
 
-    my ($lines, $secret, @blocks) = blocks($PROVIDERS);
-    my ($signature, $location) = split /\n\n/, $lines->{text};
+    my (undef, $secret, $load, @blocks) = blocks($PROVIDERS);
+    my ($example) = $load->{text} =~ m{\Acp (\S+) run/http\.d/inbox\.conf && run/reload\n\z}
+        or die "$PROVIDERS does not load an example\n";
 
     $self->follow($secret);
     spurt("$self->{prefix}/stripe.secret", slurp($self->dir . '/run/stripe.secret'), 0600)
         if $self->{prefix};
 
-    $self->configure("$signature\n" . inbox_conf() =~ s/location \/webhooks \{.*?\}/$location/sr);
+    $self->configure(slurp("$top/$example"));
     $self->follow(@blocks);
 
     return;
@@ -372,11 +358,11 @@ sub replies {
 # Replaces each "sleep N # until COUNT requests wait" with a wait for that event.
 
 sub without_sleeps {
-    my ($gate, $running, @blocks) = @_;
+    my (@blocks) = @_;
 
     $_->{text} =~ s{^sleep \d+ +\# until (\d+) requests wait$}
-                   {until queuectl gates get $gate --json 2>&1 \\
-                          | jq -e '.counts.running == $running and .counts.waiting == $1' >/dev/null 2>&1
+                   {until queuectl gates get model --json 2>&1 \\
+                          | jq -e '.counts.running == 0 and .counts.waiting == $1' >/dev/null 2>&1
                     do sleep 0.1; done}mg
         for @blocks;
 
@@ -387,13 +373,12 @@ sub gates {
     my ($self) = @_;
 
     my $page = 'docs/guides/gates.md';
-    my @readme = without_sleeps('app', 2, @{ (readme_parts())[-1] });
 
     $self->configure(block('README.md', qr/\Aqueues_gate/));
-    $self->after_quickstart(@readme);
+    $self->after_quickstart(@{ (readme_parts())[-1] });
 
     $self->configure(block($page, qr/^queues_gate/));
-    $self->after_quickstart(without_sleeps('model', 0, blocks($page)));
+    $self->after_quickstart(without_sleeps(blocks($page)));
 
     return;
 }
