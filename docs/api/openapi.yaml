@@ -279,7 +279,7 @@ paths:
       x-permission: queues.messages.send
       parameters:
         - {$ref: '#/components/parameters/idempotencyKey', description: "A header in printable ASCII that [makes a retry safe](docs/jobs/duplicates.md#retry-a-send-safely). It lasts for the queue's deduplication window, or else 5 minutes."}
-        - {name: Idempotency-Slot, in: header, description: 'A header in printable ASCII, which needs an `Idempotency-Key`. A standard queue then [remembers only the latest send](docs/jobs/duplicates.md#keep-one-record-per-sender) that the same API key principal or JWT subject made with this value.', schema: {type: string, minLength: 1, maxLength: 64}}
+        - {name: Idempotency-Slot, in: header, description: 'A header in printable ASCII, which needs an `Idempotency-Key`. A standard queue then [remembers only the latest send](docs/jobs/duplicates.md#remember-only-the-latest-send) that the same API key principal or JWT subject made with this value.', schema: {type: string, minLength: 1, maxLength: 64}}
         - {name: maxMessages, in: query, description: 'The limit for `messages`. A number outside the range is clamped, and nginx logs a warning.', schema: {type: integer, minimum: 10, maximum: 100, default: 10}}
         - {name: delaySeconds, in: query, description: "For messages without their own delay. **It is ignored if it is too long for the retention, or the queue is FIFO, so next week's job can run now.** nginx then only logs a warning. Prefer the field in the body, which gets 400 instead.", schema: {type: integer, minimum: 0, maximum: 34560000}}
       requestBody:
@@ -945,11 +945,11 @@ components:
             type: string
             description: Later versions can add codes
             x-enumDescriptions:
-              signatures_rejected: "An inbox [keeps rejecting](docs/monitoring.md#rejected-requests) signed webhooks. See [401 responses](docs/troubleshooting.md#401-responses-to-webhooks)."
+              signatures_rejected: "An inbox [keeps rejecting](docs/monitoring.md#rejected-requests) signed webhooks. See [401 responses](docs/guides/providers.md#401-responses-to-webhooks)."
               project_full: "The last send was rejected at the [project's limit](docs/operate/memory.md)."
               application_failing: "The application behind a gate keeps being unreachable or returning 5xx, or its clients leave after waiting 2 seconds or more for a response. A request that is still reconnecting after 10 seconds counts as failed."
               requests_rejected: "A gate keeps [rejecting requests](docs/guides/gates.md#when-something-fails), or their clients leave while they wait."
-              deliveries_failing: "The last [push delivery failed](docs/troubleshooting.md#failed-push-deliveries), or no node delivers. One failure of an endpoint that usually works is not enough."
+              deliveries_failing: "The last [push delivery failed](docs/guides/webhooks.md#failed-push-deliveries), or no node delivers. One failure of an endpoint that usually works is not enough."
               jobs_failing: "At least 25% of a queue's latest attempts failed, with at least five failures. Three failures are enough if no attempt succeeded. [Find the cause](docs/jobs/retries.md#find-the-cause)."
               in_flight_limit: "The queue has reached its [limit](docs/limits.md#in-flight-messages)."
               full: "The queue has reached its `maxBacklog`, or a gate its limit of waiting requests."
@@ -968,7 +968,7 @@ components:
               reports_dropped: "The queue's subscription dropped a [delivery report](docs/api/queues.md#reports) in the last 10 minutes, or its report queue was deleted."
               results_dropped: "In the last hour, there was [no room](docs/jobs/results.md#limits) to store a finished job's result."
               retrying: "Messages wait for a retry."
-              rate_limited: "Messages are visible, and a receive waited for the queue's [rate limit](docs/jobs/worker.md#limit-the-rate) in the last 30 seconds."
+              rate_limited: "Messages are visible, and a receive waited for the queue's [rate limit](docs/jobs/tenants.md#limit-the-rate) in the last 30 seconds."
               recent_rejections: "A send or a gated request was rejected in the last 5 minutes."
           title: {type: string}
           severity: {type: string, enum: [error, warning, info]}
@@ -1483,7 +1483,7 @@ components:
               visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout', description: 'The new timeout, counted from now, and capped at 12 hours after the receive. 0 releases the message, which uses the attempt. Default: 0 with `reason` or `attempted`, otherwise required'}
               reason: {$ref: '#/components/schemas/FailureReason'}
               stack: {$ref: '#/components/schemas/FailureStack'}
-              attempted: {type: boolean, description: '`false` [returns a job that did not run](docs/jobs/worker.md#shut-down-a-worker). That uses no attempt and counts no failure, even with a `reason`. Default: true'}
+              attempted: {type: boolean, description: '`false` [returns a job that did not run](docs/jobs/http.md#shut-down-a-worker). That uses no attempt and counts no failure, even with a `reason`. Default: true'}
               progress: {type: integer, minimum: 0, maximum: 100, description: '[Reports progress](docs/jobs/results.md#report-progress) as a percentage. Not with a `reason` or `"attempted": false`.'}
 
     DeadLetterRequest:
@@ -1745,7 +1745,7 @@ components:
         lastError:
           type: [object, 'null']
           description: >-
-            Null, or `at`, the [`class`](docs/troubleshooting.md#failed-push-deliveries), any HTTP `status`, and a `message` of up to 200
+            Null, or `at`, the [`class`](docs/guides/webhooks.md#failed-push-deliveries), any HTTP `status`, and a `message` of up to 200
             characters
           required: [at, class, message]
           properties:

@@ -99,7 +99,7 @@ sub wait_for_jobs {
     return $self->read_from($self->{from});
 }
 
-# Creates the queue of docs/guides/queues.md, and returns the URL and the key.
+# Creates the queue of docs/jobs/http.md, and returns the URL and the key.
 # Without reuseport, a few workers would accept all connections.
 
 sub start_nginx {

@@ -76,7 +76,7 @@ groups:
           severity: warning
         annotations:
           summary: "Webhooks are rejected for their signature ({{ $labels.reason }})"
-          description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/troubleshooting.md#401-responses-to-webhooks."
+          description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/guides/providers.md#401-responses-to-webhooks."
 
       - alert: QueuesMessagesDropped
         expr: >
@@ -145,7 +145,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot apply a queues_queue directive"
-          description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/troubleshooting.md#accepted-but-undelivered-webhooks."
+          description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/guides/enqueue.md#when-the-application-fails."
 
       - alert: QueuesBacklogPathFailing
         expr: queues_redis_risk{check="backlog_path"} == 1
@@ -198,7 +198,7 @@ groups:
           severity: warning
         annotations:
           summary: "A scheduled run on {{ $labels.instance }} has the outcome {{ $labels.outcome }}"
-          description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'. See docs/troubleshooting.md#a-schedule-sends-nothing."
+          description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'. See docs/jobs/scheduling.md#a-schedule-sends-nothing."
 
       # The check eviction passes under a volatile-* policy with project limits.
       - alert: QueuesRedisEvictionEnabled
@@ -349,4 +349,4 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value | humanizePercentage }} of push deliveries fail ({{ $labels.api }})"
-          description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/troubleshooting.md#failed-push-deliveries."
+          description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/guides/webhooks.md#failed-push-deliveries."

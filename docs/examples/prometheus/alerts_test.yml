@@ -89,7 +89,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a }
             exp_annotations:
               summary: "a cannot apply a queues_queue directive"
-              description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/troubleshooting.md#accepted-but-undelivered-webhooks."
+              description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/guides/enqueue.md#when-the-application-fails."
 
   - name: the backlog directory fails, and a file is lost
     interval: 1m
@@ -138,7 +138,7 @@ tests:
           - exp_labels: { severity: warning, job: queues, instance: a, outcome: missed }
             exp_annotations:
               summary: "A scheduled run on a has the outcome missed"
-              description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'. See docs/troubleshooting.md#a-schedule-sends-nothing."
+              description: "A scheduled run was late or was not sent. Search the nginx error log for 'schedule'. See docs/jobs/scheduling.md#a-schedule-sends-nothing."
 
   - name: a node finds damaged data once
     interval: 1m
@@ -415,7 +415,7 @@ tests:
               api: queues
             exp_annotations:
               summary: 25% of push deliveries fail (queues)
-              description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/troubleshooting.md#failed-push-deliveries."
+              description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/guides/webhooks.md#failed-push-deliveries."
 
   - name: one shard is down
     interval: 1m
@@ -712,6 +712,6 @@ tests:
           - exp_labels: { severity: warning, reason: invalid }
             exp_annotations:
               summary: Webhooks are rejected for their signature (invalid)
-              description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/troubleshooting.md#401-responses-to-webhooks."
+              description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/guides/providers.md#401-responses-to-webhooks."
       - alertname: QueuesSignaturesRejected
         eval_time: 15m

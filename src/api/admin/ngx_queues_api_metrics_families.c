@@ -52,7 +52,7 @@ const ngx_queues_api_family_t
         "Messages acknowledged by consumers or endpoints. For Queen, ack "
         "items of any status."),
 
-    /* See [401 responses](docs/troubleshooting.md#401-responses-to-webhooks). */
+    /* See [401 responses](docs/guides/providers.md#401-responses-to-webhooks). */
     ngx_queues_family(SIGNATURE_FAILURES, counter,
         "queues_signature_failures_total", "reason",
         "Requests that `verify=` rejected, by reason."),
@@ -63,7 +63,7 @@ const ngx_queues_api_family_t
         "Sends and other writes that were rejected for lack of space, by "
         "reason."),
 
-    /* See the [classes](docs/troubleshooting.md#failed-push-deliveries). */
+    /* See the [classes](docs/guides/webhooks.md#failed-push-deliveries). */
     ngx_queues_family(DELIVERIES, counter,
         "queues_deliveries_total", "api,outcome",
         "Push delivery attempts. The outcome is `ok` or a failure class."),
