@@ -241,7 +241,7 @@ export DOCS_PYTHON ?= /usr/bin/python3
 docs: queuectl
 	@$(MISSING) docs
 	$(DOCS_PYTHON) src/tools/docs.py
-	t/cli/man_page.pl $(QUEUECTL) docs/queuectl.1
+	t/cli/man_page.pl $(QUEUECTL) src/cli/queuectl.1
 
 
 install-run:
@@ -491,9 +491,9 @@ install: $(MODULE) $(if $(CLI_HERE),install-queuectl)
 
 install-queuectl: $(QUEUECTL)
 	install -D -m 755 $(QUEUECTL) $(DESTDIR)/usr/bin/queuectl
-	install -D -m 644 docs/queuectl.1 \
+	install -D -m 644 src/cli/queuectl.1 \
 	    $(DESTDIR)/usr/share/man/man1/queuectl.1
-	install -D -m 644 docs/queuectl.bash \
+	install -D -m 644 src/cli/queuectl.bash \
 	    $(DESTDIR)/usr/share/bash-completion/completions/queuectl
 
 

@@ -4,14 +4,14 @@
 # - That paragraph's final "Default: ...", or its "Required without ...", fills the column Default,
 #   which is otherwise "none". The keyword "default" would make a field required in generated clients.
 # - x-values replaces the text that is derived from a field's type and range.
-# - docs/settings.md lists a setting if it has x-names, or is in ngx_queues_store_settings.h.
+# - docs/reference/settings.md lists a setting if it has x-names, or is in ngx_queues_store_settings.h.
 
 openapi: 3.1.0
 info:
   title: ngx_queues Queues API
   version: v1
   description: >-
-    Standard queues, FIFO queues and signed webhooks. docs/api/queues.md has examples.
+    Standard queues, FIFO queues and signed webhooks. docs/reference/queues-api.md has examples.
     Links start at the top of the repository. x-permission is the permission that an operation needs. In
     requests, null is the same as omitting a field, except for messageIds
     and the settings that null removes.
@@ -400,7 +400,7 @@ paths:
     get:
       operationId: GetMessage
       summary: Get a message without receiving it, or the record of a finished job
-      description: 'The message has the fields of a [peek](docs/api/queues.md#peek). [Results](docs/jobs/results.md) describes the record. An unknown id gets 404.'
+      description: 'The message has the fields of a [peek](docs/reference/queues-api.md#peek). [Results](docs/jobs/results.md) describes the record. An unknown id gets 404.'
       x-permission: queues.messages.peek
       parameters:
         - {name: waitSeconds, in: query, description: 'Waits until the job has finished. If the wait ends first, the response is the unfinished message. Above 0, it needs `finishedRetentionSeconds`. The wait ends early if nginx quits or the JWT expires.', schema: {type: integer, minimum: 0, maximum: 20, default: 0}}
@@ -549,7 +549,7 @@ paths:
     post:
       operationId: ReplyToMessages
       summary: Acknowledge received messages, and reply to their senders
-      description: 'See [Replies](docs/api/queues.md#replies).'
+      description: 'See [Replies](docs/reference/queues-api.md#replies).'
       security: []
       requestBody:
         required: true
@@ -592,7 +592,7 @@ paths:
     get:
       operationId: ListSubscriptions
       summary: List subscriptions in creation order
-      description: '`?queue=` selects one queue. It is paged like the [queue list](docs/api/queues.md#list-queues).'
+      description: '`?queue=` selects one queue. It is paged like the [queue list](docs/reference/queues-api.md#list-queues).'
       x-permission: queues.subscriptions.list
       parameters:
         - $ref: '#/components/parameters/queueFilter'
@@ -894,7 +894,7 @@ components:
                  idempotency_conflict, request_too_large, unsupported_media_type, rate_limited, queue_full,
                  project_limit, failed_precondition, gate_not_found, schedule_not_found, internal, unavailable]
           x-enumDescriptions:
-            invalid_json: '400: The body is not [strict JSON](docs/api/common.md#request-bodies).'
+            invalid_json: '400: The body is not [strict JSON](docs/reference/api-rules.md#request-bodies).'
             invalid_argument: "400: A field or a list's query parameter is unknown, missing or invalid, or compressed data is damaged."
             unauthenticated: '401: The request has no valid credential.'
             permission_denied: '403: The message names the missing permission.'
@@ -910,13 +910,13 @@ components:
             queue_in_use: "409: The queue to delete is another's dead-letter queue."
             idempotency_conflict: '409: The `Idempotency-Key` of a queue or subscription creation was used with a different body. A send never gets this error.'
             failed_precondition: '409: The backlog directory cannot be adopted, or a folder cannot be removed. The message gives the cause and the fix.'
-            request_too_large: '413: The body exceeds its [limit](docs/limits.md).'
+            request_too_large: '413: The body exceeds its [limit](docs/reference/limits.md).'
             unsupported_media_type: '415: Unsupported `Content-Type` or `Content-Encoding`.'
-            rate_limited: '429: The client exceeded [`queues_rate_limit`](docs/directives.md#queues_rate_limit), or sent too many [invalid handles](docs/api/queues.md#results).'
+            rate_limited: '429: The client exceeded [`queues_rate_limit`](docs/directives.md#queues_rate_limit), or sent too many [invalid handles](docs/reference/queues-api.md#results).'
             project_limit: '429: The project has reached a [limit](docs/operate/memory.md#project-limits).'
             queue_full: '429: The send would exceed `maxBacklog`.'
             internal: "500: An unexpected failure. See nginx's error log."
-            unavailable: '503: See [Retries](docs/api/common.md#retries).'
+            unavailable: '503: See [Retries](docs/reference/api-rules.md#retries).'
         message: {type: string}
         field: {type: string, description: The path of the field that caused the error}
 
@@ -936,7 +936,7 @@ components:
 
     Problems:
       type: array
-      description: '[What is wrong](docs/monitoring.md#problems), worst first. A lower `rank` is worse.'
+      description: '[What is wrong](docs/operate/monitoring.md#problems), worst first. A lower `rank` is worse.'
       items:
         type: object
         required: [code, title, severity, rank, message, advice]
@@ -945,13 +945,13 @@ components:
             type: string
             description: Later versions can add codes
             x-enumDescriptions:
-              signatures_rejected: "An inbox [keeps rejecting](docs/monitoring.md#rejected-requests) signed webhooks. See [401 responses](docs/guides/providers.md#401-responses-to-webhooks)."
+              signatures_rejected: "An inbox [keeps rejecting](docs/operate/monitoring.md#rejected-requests) signed webhooks. See [401 responses](docs/webhooks/providers.md#401-responses-to-webhooks)."
               project_full: "The last send was rejected at the [project's limit](docs/operate/memory.md)."
               application_failing: "The application behind a gate keeps being unreachable or returning 5xx, or its clients leave after waiting 2 seconds or more for a response. A request that is still reconnecting after 10 seconds counts as failed."
-              requests_rejected: "A gate keeps [rejecting requests](docs/guides/gates.md#when-something-fails), or their clients leave while they wait."
-              deliveries_failing: "The last [push delivery failed](docs/guides/webhooks.md#failed-push-deliveries), or no node delivers. One failure of an endpoint that usually works is not enough."
+              requests_rejected: "A gate keeps [rejecting requests](docs/requests/gates.md#when-something-fails), or their clients leave while they wait."
+              deliveries_failing: "The last [push delivery failed](docs/webhooks/send.md#failed-push-deliveries), or no node delivers. One failure of an endpoint that usually works is not enough."
               jobs_failing: "At least 25% of a queue's latest attempts failed, with at least five failures. Three failures are enough if no attempt succeeded. [Find the cause](docs/jobs/retries.md#find-the-cause)."
-              in_flight_limit: "The queue has reached its [limit](docs/limits.md#in-flight-messages)."
+              in_flight_limit: "The queue has reached its [limit](docs/reference/limits.md#in-flight-messages)."
               full: "The queue has reached its `maxBacklog`, or a gate its limit of waiting requests."
               messages_dropped: "In the last 10 minutes, a Pub/Sub message used up its attempts, and no dead-letter topic stored it."
               sends_rejected: "Sends keep being rejected for a reason that has no code of its own, such as their size, a rate limit or a full Redis. A batch that does not fit into `maxBacklog` counts only while the queue is not `full`."
@@ -965,7 +965,7 @@ components:
               backlog_growing: "The backlog grew by at least 5 messages in 5 minutes and is not shrinking, and a visible message has waited a minute. This needs [`queues_history`](docs/directives.md#queues_history), which covers only queues."
               old_backlog: "A visible message has waited 15 minutes. See [Growing backlog](docs/troubleshooting.md#growing-backlog)."
               expired: "A message expired in the last 7 days."
-              reports_dropped: "The queue's subscription dropped a [delivery report](docs/api/queues.md#reports) in the last 10 minutes, or its report queue was deleted."
+              reports_dropped: "The queue's subscription dropped a [delivery report](docs/reference/queues-api.md#reports) in the last 10 minutes, or its report queue was deleted."
               results_dropped: "In the last hour, there was [no room](docs/jobs/results.md#limits) to store a finished job's result."
               retrying: "Messages wait for a retry."
               rate_limited: "Messages are visible, and a receive waited for the queue's [rate limit](docs/jobs/tenants.md#limit-the-rate) in the last 30 seconds."
@@ -1081,7 +1081,7 @@ components:
         rateLimit:
           type: [object, 'null']
           description: >-
-            [Limits the messages](docs/api/queues.md#rate-limit) that receives return.
+            [Limits the messages](docs/reference/queues-api.md#rate-limit) that receives return.
 
             Push deliveries ignore it. An update replaces the whole limit; null removes it.
           required: [messages]
@@ -1092,7 +1092,7 @@ components:
         redrivePolicy:
           type: [object, 'null']
           description: >-
-            Where and when failed messages become [dead letters](docs/api/queues.md#dead-letters).
+            Where and when failed messages become [dead letters](docs/reference/queues-api.md#dead-letters).
 
             An update replaces the whole policy; null removes it.
           required: [deadLetterQueueId, maxReceiveCount]
@@ -1111,7 +1111,7 @@ components:
         retryPolicy:
           type: [object, 'null']
           description: >-
-            The [delays between attempts](docs/api/queues.md#retry-policy).
+            The [delays between attempts](docs/reference/queues-api.md#retry-policy).
 
             An update replaces the whole policy; null removes it.
           required: [delaysSeconds]
@@ -1120,7 +1120,7 @@ components:
         schedules:
           type: [array, 'null']
           description: >-
-            [Sends messages at fixed times](docs/api/queues.md#schedules). Setting it also needs `queues.messages.send`.
+            [Sends messages at fixed times](docs/reference/queues-api.md#schedules). Setting it also needs `queues.messages.send`.
 
             At most 100. An update replaces the whole list; null removes it. A get, view=schedules and requests that set the list return it.
             This node's queues_schedule directives come first.
@@ -1170,7 +1170,7 @@ components:
           type: [array, 'null']
           maxItems: 100
           description: >-
-            The worker's [schedules](docs/api/queues.md#schedules). They need the permissions of a queue update, and an nginx location that
+            The worker's [schedules](docs/reference/queues-api.md#schedules). They need the permissions of a queue update, and an nginx location that
             allows one. Not with the state `stopped`.
           items: {$ref: '#/components/schemas/Schedule'}
 
@@ -1218,19 +1218,19 @@ components:
         queue: {$ref: '#/components/schemas/QueueShortId'}
         name: {type: string}
         kind: {type: string, enum: [standard, fifo]}
-        state: {type: string, enum: [active, paused], description: '`active` or [`paused`](docs/api/queues.md#pause)'}
+        state: {type: string, enum: [active, paused], description: '`active` or [`paused`](docs/reference/queues-api.md#pause)'}
         deadLettersOnExpiry: {type: boolean, readOnly: true, description: Whether expired messages move to the dead-letter queue}
         rateLimited: {type: boolean, const: true, description: '`true` if a receive had to wait for `rateLimit` in the last 30 seconds. Otherwise absent.'}
         warning: {type: string, description: 'Present if messages expire before their last retry, if the queue has both a `rateLimit` and a subscription, or if it has a `retryPolicy` and its subscription has none'}
         declared:
           type: object
-          description: "Present if the responding node's nginx.conf [declares the queue](docs/api/queues.md#declared-queues)"
+          description: "Present if the responding node's nginx.conf [declares the queue](docs/reference/queues-api.md#declared-queues)"
           required: [settings, subscription]
           properties:
             settings: {type: array, items: {type: string}, description: 'The fields that the next reload restores, such as `["retentionSeconds", "redrivePolicy"]`. `redrivePolicy.onExpiry` is listed separately.'}
             subscription: {type: boolean, description: "Whether `push=` declares the queue's subscription"}
             subscriptionSettings: {type: array, items: {type: string}, description: 'With `push=`, the subscription''s fields that the next reload restores, such as `["target.name", "retryPolicy"]`.'}
-        archive: {type: boolean, const: true, description: '`true` for an [archive](docs/guides/replay.md): a `copy=` of the responding node names the queue, and its declaration has no `push=`, `retry=` or `dead_letter=`. Otherwise absent.'}
+        archive: {type: boolean, const: true, description: '`true` for an [archive](docs/webhooks/replay.md): a `copy=` of the responding node names the queue, and its declaration has no `push=`, `retry=` or `dead_letter=`. Otherwise absent.'}
         createdAt: {$ref: '#/components/schemas/Timestamp'}
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
         counts:
@@ -1442,7 +1442,7 @@ components:
         maxMessages: {type: integer, minimum: 1, maximum: 10, description: 'The most messages to return. Default: 1'}
         waitSeconds: {type: integer, minimum: 0, maximum: 20, description: "Above 0, the request is a *long poll*, which returns as soon as a message is visible. Default: the queue's `receiveWaitSeconds`"}
         visibilityTimeoutSeconds: {$ref: '#/components/schemas/VisibilityTimeout', description: "How long the messages are hidden from other consumers. Default: the queue's setting"}
-        ack: {type: array, maxItems: 10, items: {type: string}, description: 'Receipt handles of this queue to [acknowledge first](docs/api/queues.md#acknowledge-in-a-receive)'}
+        ack: {type: array, maxItems: 10, items: {type: string}, description: 'Receipt handles of this queue to [acknowledge first](docs/reference/queues-api.md#acknowledge-in-a-receive)'}
 
     ReceiveResult:
       type: object
@@ -1452,12 +1452,12 @@ components:
           type: array
           description: >-
             Empty if the wait ends without a message, nginx reloads, or the queue is paused or at its [rate
-            limit](docs/api/queues.md#rate-limit) or [in-flight limit](docs/limits.md#in-flight-messages)
+            limit](docs/reference/queues-api.md#rate-limit) or [in-flight limit](docs/reference/limits.md#in-flight-messages)
           items:
             allOf: [{$ref: '#/components/schemas/Message'}]
             required: [receiptHandle]
             properties: {receiptHandle: {type: string}}
-        ackResults: {type: array, items: {$ref: '#/components/schemas/ReceiptResult'}, description: 'One [result](docs/api/queues.md#results) for each handle in `ack`'}
+        ackResults: {type: array, items: {$ref: '#/components/schemas/ReceiptResult'}, description: 'One [result](docs/reference/queues-api.md#results) for each handle in `ack`'}
         keepsFinished: {type: boolean, const: true, description: '`true` if there are messages and the queue keeps [finished jobs](docs/jobs/results.md). Otherwise absent.'}
 
     AckRequest:
@@ -1631,9 +1631,9 @@ components:
           description: Has url for the kind https, or name for the kind location
           properties:
             kind: {type: string, enum: [https, location], description: '`https` with `target.url`, or `location` with `target.name`. An update can change it. Default: implied'}
-            url: {type: string, maxLength: 2048, description: 'The [endpoint](docs/api/queues.md#endpoints). Required without `target.name`.', x-names: {queuectl: --url}}
+            url: {type: string, maxLength: 2048, description: 'The [endpoint](docs/reference/queues-api.md#endpoints). Required without `target.name`.', x-names: {queuectl: --url}}
             name: {type: string, description: 'Instead of a URL: a [`queues_push_target`](docs/directives.md#queues_push_target) for this queue', x-names: {nginx: push=, queuectl: --location}}
-            format: {type: string, enum: [batch, raw], description: "[`raw`](docs/api/queues.md#raw-deliveries) sends one message's body per request. Responses omit the default. Default: batch", x-names: {queuectl: --format}}
+            format: {type: string, enum: [batch, raw], description: "[`raw`](docs/reference/queues-api.md#raw-deliveries) sends one message's body per request. Responses omit the default. Default: batch", x-names: {queuectl: --format}}
             timeoutSeconds: {type: integer, minimum: 1, maximum: 60, description: 'From the DNS lookup to the last response byte. Default: 30', x-names: {nginx: push_timeout=, queuectl: --delivery-timeout}}
             headers:
               type: object
@@ -1641,7 +1641,7 @@ components:
               x-values: Up to 16 headers, 4 KiB in all
               x-names: {queuectl: --headers-file}
               description: >-
-                [Custom headers](docs/api/queues.md#custom-headers) for each delivery. Values are encrypted at rest, and responses list only `target.headerNames`.
+                [Custom headers](docs/reference/queues-api.md#custom-headers) for each delivery. Values are encrypted at rest, and responses list only `target.headerNames`.
 
                 Names have letters, digits, - and _. Values are non-empty printable ASCII. These names get 400: the signature and
                 delivery headers, Accept-Encoding, Connection, Content-Encoding, Content-Length, Expect, Host, Keep-Alive,
@@ -1652,7 +1652,7 @@ components:
               type: [object, 'null']
               maxProperties: 16
               description: >-
-                [Maps header names to attribute names](docs/api/queues.md#attribute-headers), as in `{"X-Acme-Event": "type"}`. A header is
+                [Maps header names to attribute names](docs/reference/queues-api.md#attribute-headers), as in `{"X-Acme-Event": "type"}`. A header is
                 omitted if its attribute is missing, is empty or has a control character. Needs the format `raw`.
 
                 Header names follow the rules of headers, but webhook-id is allowed. An update replaces all entries; null removes them.
@@ -1661,7 +1661,7 @@ components:
             signature:
               type: [object, 'null']
               description: >-
-                A [signature in your own format](docs/api/queues.md#custom-signature). Needs the format `raw`.
+                A [signature in your own format](docs/reference/queues-api.md#custom-signature). Needs the format `raw`.
 
                 An update replaces it together with its secret; null removes it.
               required: [name]
@@ -1671,7 +1671,7 @@ components:
         reportQueueId:
           type: [string, 'null']
           description: >-
-            Another standard queue of the project, which gets a [report](docs/api/queues.md#reports) of each attempt. Needs the format
+            Another standard queue of the project, which gets a [report](docs/reference/queues-api.md#reports) of each attempt. Needs the format
             `raw`, and `queues.messages.send` on that queue.
 
             Requests give its name or id, and responses have its id. null removes it.
@@ -1682,7 +1682,7 @@ components:
         retryPolicy:
           type: [object, 'null']
           description: >-
-            How failed deliveries are [retried](docs/api/queues.md#retries).
+            How failed deliveries are [retried](docs/reference/queues-api.md#retries).
 
             An update replaces the whole policy; null removes it.
           required: [delaysSeconds]
@@ -1690,11 +1690,11 @@ components:
             delaysSeconds: {type: array, minItems: 1, maxItems: 20, description: 'The delay after each failed attempt. The last one repeats.', x-names: {nginx: retry=, queuectl: --retry}, items: {type: integer, minimum: 1, maximum: 86400}}
             pauseOn: {type: array, maxItems: 10, description: 'A response with one of these statuses fails the attempt, and pauses the subscription until you resume it.', x-values: Up to 10 statuses from 300 to 599, x-names: {queuectl: --pause-on}, items: {type: integer, minimum: 300, maximum: 599}}
             acknowledgeOn: {type: array, maxItems: 10, description: "These statuses count as a 2xx does, and a report has the real `status`. 408, 429 and those in `pauseOn` are not allowed. A rejection by a push target's `limit_req` or `limit_conn` is never acknowledged.", x-values: Up to 10 statuses from 300 to 499, x-names: {queuectl: --acknowledge-on}, items: {type: integer, minimum: 300, maximum: 499, not: {enum: [408, 429]}}}
-            pauseAfterSeconds: {type: integer, minimum: 60, maximum: 1209600, description: 'A delivery that fails at least this long after [`failingSince`](docs/api/queues.md#status) pauses the subscription until you resume it. With long delays and few messages, that delivery can come much later.', x-names: {queuectl: --pause-after}}
+            pauseAfterSeconds: {type: integer, minimum: 60, maximum: 1209600, description: 'A delivery that fails at least this long after [`failingSince`](docs/reference/queues-api.md#status) pauses the subscription until you resume it. With long delays and few messages, that delivery can come much later.', x-names: {queuectl: --pause-after}}
         rateLimit:
           type: [object, 'null']
           description: >-
-            [Limits the requests](docs/api/queues.md#delivery-rate-limit) to the target.
+            [Limits the requests](docs/reference/queues-api.md#delivery-rate-limit) to the target.
 
             An update replaces the whole limit; null removes it.
           required: [requests]
@@ -1706,7 +1706,7 @@ components:
     ExistingSigningSecret:
       type: string
       description: >-
-        An [existing secret](docs/api/queues.md#keep-an-existing-secret): `whsec_`, followed by 24 to 64 bytes in base64 or base64url, with
+        An [existing secret](docs/reference/queues-api.md#keep-an-existing-secret): `whsec_`, followed by 24 to 64 bytes in base64 or base64url, with
         or without padding. Only in a creation or rotation. Default: generated
 
     NewSubscription:
@@ -1733,7 +1733,7 @@ components:
         updatedAt: {$ref: '#/components/schemas/Timestamp'}
         unwrap: {type: boolean, const: true, description: '`true` if the target has [`unwrap`](docs/directives.md#queues_push_target) on the responding node, so each delivery is one original request instead of a batch. Otherwise absent.'}
         warning: {type: string, description: 'Present if reports are dropped, if messages would expire before their last retry, if the queue has a `rateLimit`, or if only the queue has a `retryPolicy`'}
-        problems: {$ref: '#/components/schemas/Problems', description: 'Only in a get, and only with a report queue: the [problems](docs/monitoring.md#problems) `deliveries_failing`, `subscription_paused` and `reports_dropped`'}
+        problems: {$ref: '#/components/schemas/Problems', description: 'Only in a get, and only with a report queue: the [problems](docs/operate/monitoring.md#problems) `deliveries_failing`, `subscription_paused` and `reports_dropped`'}
         signingSecret: {type: [string, 'null'], description: 'Only after a creation or rotation. Null for a repeated `Idempotency-Key`.'}
         standardWebhooksSecret: {type: [string, 'null'], description: 'The same key in padded base64, for Standard Webhooks libraries'}
 
@@ -1745,7 +1745,7 @@ components:
         lastError:
           type: [object, 'null']
           description: >-
-            Null, or `at`, the [`class`](docs/guides/webhooks.md#failed-push-deliveries), any HTTP `status`, and a `message` of up to 200
+            Null, or `at`, the [`class`](docs/webhooks/send.md#failed-push-deliveries), any HTTP `status`, and a `message` of up to 200
             characters
           required: [at, class, message]
           properties:
@@ -1793,7 +1793,7 @@ components:
         status: {type: integer, description: 'The HTTP status, if the endpoint responded'}
         error:
           type: object
-          description: 'Present after a failure: `class` and `message`, as in [`lastError`](docs/api/queues.md#status)'
+          description: 'Present after a failure: `class` and `message`, as in [`lastError`](docs/reference/queues-api.md#status)'
           required: [class, message]
           properties:
             class: {$ref: '#/components/schemas/DeliveryErrorClass'}

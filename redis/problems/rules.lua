@@ -1,4 +1,4 @@
--- What can be wrong with a queue or a Pub/Sub subscription.  docs/monitoring.md lists
+-- What can be wrong with a queue or a Pub/Sub subscription.  docs/operate/monitoring.md lists
 -- the problems, and src/api/core adds those that only nginx knows.
 --
 -- A rule gets the result of Facts.read(), and the problems that earlier rules found,

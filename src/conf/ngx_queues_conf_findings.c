@@ -12,7 +12,7 @@ const ngx_uint_t  ngx_queues_check_log_levels[] = {
 
 
 /*
- * "make docs" writes this table to docs/metrics.md, where the comment above a
+ * "make docs" writes this table to docs/reference/metrics.md, where the comment above a
  * row takes the place of a finding's evidence.  t/redis/findings.t compares it
  * with the alert rules.
  */
@@ -351,7 +351,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
 
     /*
      * A removed parameter of `queues_queue` [still
-     * applies](docs/settings.md#remove-a-parameter-or-a-queue).
+     * applies](docs/reference/settings.md#remove-a-parameter-or-a-queue).
      */
     [NGX_QUEUES_CHECK_REMOVED_PARAMETER] = {
         ngx_string("removed_parameter"), NGX_QUEUES_LEVEL_WARN,

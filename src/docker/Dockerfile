@@ -1,4 +1,4 @@
-# nginx with the module and queuectl. See docs/docker.md.
+# nginx with the module and queuectl. See docs/install/docker.md.
 #
 #     docker build -f src/docker/Dockerfile -t ngx_queues .
 

@@ -1,4 +1,4 @@
-# A broker and its Redis. See docs/docker.md.
+# A broker and its Redis. See docs/install/docker.md.
 #
 #     cd src/docker && docker compose up
 

@@ -241,7 +241,7 @@ $s->client->get('/gated');
 wait_for { $m->value('queues_backlog_free_bytes') };
 NgxQueues::Metrics::check_format($m->scrape);
 
-my %declared = slurp("$NgxQueues::Process::top/docs/metrics.md")
+my %declared = slurp("$NgxQueues::Process::top/docs/reference/metrics.md")
     =~ /^\| `(queues_\w+)\{?([\w,]*)/mg;
 my %served;
 

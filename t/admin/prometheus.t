@@ -2,7 +2,7 @@
 
 # What docs/examples/ has for Prometheus and Grafana: the configuration and the
 # alert rules by promtool, with their own tests; of the dashboard each expression.
-# All ask for metrics, and labels of them, that docs/metrics.md lists.
+# All ask for metrics, and labels of them, that docs/reference/metrics.md lists.
 
 use strict;
 use warnings;
@@ -106,7 +106,7 @@ promtool("its $n expressions", 'check rules dashboard.yml');
 
 my %labels;
 
-for (grep { /^\| `queues_\w/ } split /\n/, slurp('docs/metrics.md')) {
+for (grep { /^\| `queues_\w/ } split /\n/, slurp('docs/reference/metrics.md')) {
     my ($name, $of, $type) = /^\| `(\w+)(?:\{(.*?)\})?` \| (counter|gauge|histogram) \|/
         or next;
     my %of = map { $_ => 1 } split(/,/, $of // ''), qw(instance job);

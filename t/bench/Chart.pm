@@ -1,6 +1,6 @@
 package Chart;
 
-# The bar chart of docs/benchmarks.md.
+# The bar chart of docs/reference/benchmarks.md.
 
 use strict;
 use warnings;

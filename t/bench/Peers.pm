@@ -1,7 +1,7 @@
 package Peers;
 
 # ngx_queues beside NATS JetStream and beanstalkd: a table, and the chart of
-# docs/benchmarks.md. Ratios are quotients of the printed medians,
+# docs/reference/benchmarks.md. Ratios are quotients of the printed medians,
 # so that readers can check them.
 
 use strict;

@@ -90,14 +90,14 @@ for my $group (@groups) {
 
 # the man page
 
-my $page = slurp("$top/docs/queuectl.1");
+my $page = slurp("$top/src/cli/queuectl.1");
 
 is(() = $page =~ /^\.B queuectl /mg, scalar @commands, 'man page: every command');
 is(() = $page =~ /^\.TP\n\.B \\-/mg, @global + map({ @$_ } values %flags),
    'man page: every flag');
 
 my $warnings = $c->run({ command => ['groff', '-man', '-ww', '-Tascii', '-z',
-                                     "$top/docs/queuectl.1"] });
+                                     "$top/src/cli/queuectl.1"] });
 
 is("$warnings->{status}|$warnings->{err}", '0|', 'man page: groff reads it');
 
@@ -135,7 +135,7 @@ sub complete {
     my (@words) = @_;
 
     my $r = $c->run({ env => \%env,
-                      command => ['bash', "$bin/complete", "$top/docs/queuectl.bash",
+                      command => ['bash', "$bin/complete", "$top/src/cli/queuectl.bash",
                                   'queuectl', @words] });
 
     return $r->{status} ? "status $r->{status}" : $r->{err} ne '' ? $r->{err}
@@ -171,7 +171,7 @@ for my $command ('send', 'receive', 'queues update', 'messages search') {
     }
 }
 
-unlike(slurp("$top/docs/queuectl.bash"), qr/fair-groups/, 'a flag that the script does not name');
+unlike(slurp("$top/src/cli/queuectl.bash"), qr/fair-groups/, 'a flag that the script does not name');
 is(complete(qw/queues create q --fair-groups/, ''), 'off on', 'has the values of its help');
 is(complete(qw/--end/), '--endpoint', 'a global flag before the command');
 is(complete(qw/typo --/), '', 'an unknown command has no flags');

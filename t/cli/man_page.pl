@@ -2,7 +2,7 @@
 
 # Regenerates the command reference of the man page from queuectl's help:
 #
-#     t/cli/man_page.pl build/queuectl docs/queuectl.1
+#     t/cli/man_page.pl build/queuectl src/cli/queuectl.1
 
 use strict;
 use warnings;

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# After a rollback by docs/upgrading-older.md and a new upgrade, keys and settings apply from
+# After a rollback by docs/reference/upgrading-older.md and a new upgrade, keys and settings apply from
 # the first request.
 
 use strict;
@@ -14,7 +14,7 @@ use NgxQueues::Messages 'bodies';
 use NgxQueues::Queue;
 use NgxQueues::Release 'release_at_least';
 
-my ($command) = grep { /PEXPIREAT/ } map { $_->{text} } blocks('docs/upgrading-older.md');
+my ($command) = grep { /PEXPIREAT/ } map { $_->{text} } blocks('docs/reference/upgrading-older.md');
 my ($script) = $command =~ /EVAL '(.*)' 1 /s;
 
 my $site = NgxQueues::Release->new;

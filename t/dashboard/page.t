@@ -140,7 +140,7 @@ for my $wrong ([ 'queues_dashboard /x/;', $prefix ], [ 'queues_dashboard x;', $p
 # the configuration that the document has, and its key
 
 {
-    my $text = slurp("$NgxQueues::Process::top/docs/dashboard.md");
+    my $text = slurp("$NgxQueues::Process::top/docs/operate/dashboard.md");
     my ($server) = $text =~ /^```nginx\n(.*?)^```$/ms;
     my ($line) = $text =~ /^  ([0-9a-f]{64} ann .*)$/m;
     my $tls = NgxQueues::Tls->new;

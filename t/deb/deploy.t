@@ -202,7 +202,7 @@ subtest 'the application stops' => sub {
 };
 
 sh('sed -i /snippets/d /etc/nginx/sites-enabled/shop');
-sh(block('docs/install.md', qr/apt-get purge/) . 'service nginx restart');
+sh(block('docs/install/install.md', qr/apt-get purge/) . 'service nginx restart');
 is(sh("curl -sS $site/"), "the shop\n", 'the site works after the module is removed');
 
 is_deeply([map { $_->{line} } grep { !$pasted{ $_->{text} } } blocks($page)], [],

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The section "Docker Compose" of docs/docker.md, and in its shell the README and
+# The section "Docker Compose" of docs/install/docker.md, and in its shell the README and
 # the guides. compose() does with buildah what each command asks of an engine.
 
 use strict;
@@ -21,7 +21,7 @@ use NgxQueues::Process qw/children spurt slurp/;
 use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
-my $page = 'docs/docker.md';
+my $page = 'docs/install/docker.md';
 my %services = compose_services();
 my $container = NgxQueues::Image->new('ngx_queues');
 my $shell = NgxQueues::Image->new('shell');
@@ -189,7 +189,7 @@ like($out, qr/"Hello, world".*"ok":true.*worker: welcome: .*mailbox full/s,
 unlike($out, qr/"error"/, 'all succeed');
 
 configure(block('docs/jobs/scheduling.md', qr/queues_schedule nightly/));
-unlike(in_shell($setup, commands('docs/guides/queen.md')), qr/^\{"error"/m,
+unlike(in_shell($setup, commands('docs/compatible/queen.md')), qr/^\{"error"/m,
        'no request of queen.md fails');
 
 for my $page ('http', @JOB_FEATURES) {
@@ -200,23 +200,23 @@ for my $page ('http', @JOB_FEATURES) {
 
 configure(inbox_conf());
 like(in_shell("curl -sS http://127.0.0.1:8000/webhooks -d 'an event'\n",
-              'python3 docs/guides/queues/print_request.py 3000'),
+              'python3 docs/examples/queues/print_request.py 3000'),
      qr/^an event/m, "the README's inbox delivers to an application in the shell");
 
-my ($save_secret, @try) = (commands('docs/guides/providers.md'))[0, 2, 3];
+my ($save_secret, @try) = (commands('docs/webhooks/providers.md'))[0, 2, 3];
 my ($signature, $location) = split /\n\n/,
-    block('docs/guides/providers.md', qr/verify=payments/);
+    block('docs/webhooks/providers.md', qr/verify=payments/);
 
 in_shell($save_secret);
 configure("$signature\n" . inbox_conf() =~ s/location \/webhooks \{.*?\}/$location/sr);
 like(in_shell(@try), qr/^Stripe-Signature: t=.*invoice\.paid/ms,
      'the verified inbox, with its secret in run/');
 
-like(in_shell($setup, (commands('docs/guides/webhooks.md'))[0, 1], 'wait'),
+like(in_shell($setup, (commands('docs/webhooks/send.md'))[0, 1], 'wait'),
      qr/^EZGH-Signature: t=/mi, 'a subscription delivers to localhost');
 
-configure(block('docs/guides/replies.md', qr/queues_push_target renderer/));
-like(in_shell(commands('docs/guides/replies.md')), qr/January.*February.*March/s,
+configure(block('docs/requests/replies.md', qr/queues_push_target renderer/));
+like(in_shell(commands('docs/requests/replies.md')), qr/January.*February.*March/s,
      'the guide to replies');
 
 # Another container, which starts after the broker

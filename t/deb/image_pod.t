@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # The image as the pod of docs/examples/kubernetes/queues.yaml, with the files
-# of docs/kubernetes.md and a stand-in for the cluster's DNS.
+# of docs/install/kubernetes.md and a stand-in for the cluster's DNS.
 
 use strict;
 use warnings;
@@ -44,14 +44,14 @@ mkdir "$dir/backlog/lost+found", 0700;
 
 my ($status, $out) = $container->execute(
     { volumes => [{ source => 'files', target => '/mnt' }] },
-    'bash', '-ec', "cd /mnt\n" . block('docs/kubernetes.md', qr/keys create/));
+    'bash', '-ec', "cd /mnt\n" . block('docs/install/kubernetes.md', qr/keys create/));
 
 is($status, 0, "the page's commands create the files") or BAIL_OUT($out);
 
 my $config = $objects{'ConfigMap/queues'}{data};
 
 spurt("$dir/secrets/$_", slurp("$dir/files/$_"), 0644) for 'admin.key',
-    block('docs/kubernetes.md', qr/kubectl apply/) =~ /generic broker (.*)/
+    block('docs/install/kubernetes.md', qr/kubectl apply/) =~ /generic broker (.*)/
     ? "$1" =~ /--from-file (\S+)/g : ();
 spurt("$dir/conf/$_", $config->{$_} =~ s{set_real_ip_from \K[^;]+}{127.0.0.1}r, 0644)
     for keys %$config;

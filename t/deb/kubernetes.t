@@ -2,7 +2,7 @@
 
 # make kubernetes-test KEDA_CRDS=keda/config/crd/bases
 #
-# Runs the commands of docs/kubernetes.md against an API server on loopback.
+# Runs the commands of docs/install/kubernetes.md against an API server on loopback.
 # It needs etcd, kube-apiserver and kubectl in PATH (conda-forge: etcd and
 # kubernetes), and KEDA's resource definitions from a checkout or a release.
 
@@ -83,7 +83,7 @@ my $manifest = slurp("$top/docs/examples/kubernetes/queues.yaml");
 
 spurt("$dir/queues.yaml", $manifest);
 ok(sh($strict . $_->{text}), "$_->{page}:$_->{line}: the commands work") or diag($out)
-    for grep { $_->{kind} eq 'sh' } blocks('docs/kubernetes.md');
+    for grep { $_->{kind} eq 'sh' } blocks('docs/install/kubernetes.md');
 
 my @references = ($manifest =~ /name: (\w+), key: ([\w.]+)/g,
                   map { ($manifest =~ /secretName: (\w+)/, $_) }

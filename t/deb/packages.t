@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # The packages of "make deb" in a Debian that has nothing else of ours:
-# docs/install.md, line by line, with what holds between its lines.
+# docs/install/install.md, line by line, with what holds between its lines.
 
 use strict;
 use warnings;
@@ -41,13 +41,13 @@ my $installation = 'Install from Debian packages';
 sub section {
     my ($heading) = @_;
 
-    my ($text) = slurp("$top/docs/install.md")
+    my ($text) = slurp("$top/docs/install/install.md")
         =~ /^## \Q$heading\E\n(.*?)(?=^## |\z)/ms;
 
-    return $text // die "docs/install.md has no section \"$heading\"\n";
+    return $text // die "docs/install/install.md has no section \"$heading\"\n";
 }
 
-# the lines of a block of docs/install.md, the Nth of its section
+# the lines of a block of docs/install/install.md, the Nth of its section
 
 sub lines {
     my ($section, $n) = @_;
@@ -231,8 +231,9 @@ like(said('stat -c "%U %a" /var/lib/nginx/queues/acme/long/*/* | uniq'),
 
 # what the guides need
 
-is(said('cd ~/guides && find docs/guides -type f | LC_ALL=C sort'),
-   join("\n", sort map { s{^\Q$top/}{}r } grep { -f } glob "$top/docs/guides/{,*/}*"),
+is(said('cd ~/guides && find docs/examples docs/guides -type f | LC_ALL=C sort'),
+   join("\n", sort map { s{^\Q$top/}{}r } grep { -f }
+                   glob "$top/docs/{examples,guides}/{,*/,*/*/}*"),
    'the guides have their programs');
 is(sh('cat ~/guides/docs/examples/inbox.conf'), $example, 'and the example inbox');
 sh('cd ~/guides && . run/env && PYTHONPATH=src/clients/python python3 -B -c '

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# The scripts of docs/migrate.md move jobs from a second broker's SQS API, from
-# Sidekiq and from BullMQ. The script of docs/testing.md runs that page's test.
+# The scripts of docs/jobs/migrate.md move jobs from a second broker's SQS API, from
+# Sidekiq and from BullMQ. The script of docs/jobs/testing.md runs that page's test.
 
 use strict;
 use warnings;
@@ -19,7 +19,7 @@ use NgxQueues::Server;
 
 my $top = $NgxQueues::Process::top;
 my $dir = temp_dir();
-my $page = 'docs/migrate.md';
+my $page = 'docs/jobs/migrate.md';
 my $secret = 's3cr3t' x 7;
 my $commands = 0;
 
@@ -193,9 +193,9 @@ $_->finish for $aws, $server;
 
 subtest 'testing.md' => sub {
     my %ports = map { $_ => free_port() } 18_080, 19_324, 18_085;
-    my $script = block('docs/testing.md', qr/mktemp/) =~ s/\b(1[89]\d{3})\b/$ports{$1}/gr;
+    my $script = block('docs/jobs/testing.md', qr/mktemp/) =~ s/\b(1[89]\d{3})\b/$ports{$1}/gr;
 
-    spurt("$dir/test_jobs.py", block('docs/testing.md', qr/unittest\.TestCase/));
+    spurt("$dir/test_jobs.py", block('docs/jobs/testing.md', qr/unittest\.TestCase/));
     mkdir "$dir/t";
 
     like(sh('the script runs', "export TMPDIR=$dir/t\n$script"), qr/^Ran 1 test.*^OK$/ms,

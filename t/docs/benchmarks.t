@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The figures in the README and in docs/benchmarks.md are those of the results.
+# The figures in the README and in docs/reference/benchmarks.md are those of the results.
 
 use strict;
 use warnings;
@@ -11,8 +11,8 @@ use NgxQueues::Process 'slurp';
 
 my $top = $NgxQueues::Process::top;
 my ($summary) = slurp("$top/README.md") =~ /^## Performance\n(.*?)^## /ms;
-my $benchmarks = slurp("$top/docs/benchmark-results.md");
-my $page = slurp("$top/docs/benchmarks.md");
+my $benchmarks = slurp("$top/docs/reference/benchmark-results.md");
+my $page = slurp("$top/docs/reference/benchmarks.md");
 
 # The cells of the first row with this name.
 

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# docs/queuectl.md, line by line, as it is there, but for the address of the
+# docs/operate/queuectl.md, line by line, as it is there, but for the address of the
 # server; and what "make install" puts where.
 
 use strict;
@@ -18,7 +18,7 @@ my $c = NgxQueues::Cli->new(server => $s, env => {
     map { $_ => undef } qw/QUEUES_URL QUEUES_KEY QUEUES_PROJECT/
 });
 my $dir = temp_dir();
-my $page = slurp("$top/docs/queuectl.md");
+my $page = slurp("$top/docs/operate/queuectl.md");
 my $url = $s->url;
 
 mkdir "$dir/bin";
@@ -62,7 +62,7 @@ my %codes = $enum =~ /QUEUECTL_(\w+) = (\d+)/g;
 
 is(join(' ', $page =~ /^\| (\d+) \|/mg),
    join(' ', sort { $a <=> $b } values %codes), 'exit codes');
-is(join(' ', slurp("$top/docs/queuectl.1") =~ /^\.SH EXIT STATUS\n(.*?)^\.SH/ms
+is(join(' ', slurp("$top/src/cli/queuectl.1") =~ /^\.SH EXIT STATUS\n(.*?)^\.SH/ms
         ? $1 =~ /^\.B (\d+)$/mg : ()),
    join(' ', sort { $a <=> $b } values %codes), 'and in the man page');
 

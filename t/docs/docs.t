@@ -180,12 +180,12 @@ for my $page (@pages) {
 
 # every example program is linked from a guide and named by that API's test
 
-my $guides = join '', map { slurp($_) } glob "$top/docs/guides/*.md";
+my $guides = join '', map { slurp($_) } glob "$top/docs/*/*.md";
 
-for my $file (grep { -f } glob "$top/docs/guides/*/*") {
+for my $file (grep { -f } glob "$top/docs/examples/{customers,pubsub,queen,queues,sqs}/*") {
     my ($api, $name) = $file =~ m{([^/]+)/([^/]+)\z};
 
-    ok(index($guides, "]($api/$name)") >= 0, "a guide links to $api/$name");
+    ok(index($guides, "](../examples/$api/$name)") >= 0, "a guide links to $api/$name");
     ok(index(slurp("$top/t/docs/guides_$api.t")
              . slurp("$top/t/lib/NgxQueues/Docs/Guides.pm"),
              $name) >= 0,

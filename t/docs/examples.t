@@ -43,7 +43,7 @@ sub waiting {
     } or die "$count receives do not wait\n";
 }
 
-my $access_logs = block('docs/monitoring.md', qr/^log_format queues/);
+my $access_logs = block('docs/operate/monitoring.md', qr/^log_format queues/);
 
 sub round_trip {
     my ($e, $url) = @_;

@@ -19,7 +19,7 @@ my $tables = $cli->run({ seconds => 300,
 is($tables->{status}, 0, 'the tables match their sources')
     or diag($tables->{err}, 'Edit the source that the marker names, and run "make docs".');
 
-my $man_page = slurp("$top/docs/queuectl.1");
+my $man_page = slurp("$top/src/cli/queuectl.1");
 my $copy = $cli->dir . '/queuectl.1';
 
 spurt($copy, $man_page);
@@ -28,7 +28,7 @@ ok(slurp($copy) eq $man_page, 'the man page matches the help') or diag('Run "mak
 
 # The generator would skip a row of C that it cannot read.
 
-is_deeply([ slurp("$top/docs/metrics.md") =~ /^\| `(?!queues_)(\w+)`/mg ],
+is_deeply([ slurp("$top/docs/reference/metrics.md") =~ /^\| `(?!queues_)(\w+)`/mg ],
           [ slurp("$top/src/conf/ngx_queues_conf_findings.c") =~ /ngx_string\("(\w+)"/g ],
           'every check is listed');
 

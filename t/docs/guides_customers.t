@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The commands of docs/guides/customers.md, and the rest of its two programs.
+# The commands of docs/webhooks/customers.md, and the rest of its two programs.
 
 use strict;
 use warnings;
@@ -21,10 +21,10 @@ my $top = $NgxQueues::Process::top;
 my $dir = $guides->dir;
 my $shell = $guides->shell;
 my $server = NgxQueues::Server->new(redis => { clock => 1 },
-    http => 'queues_push_allow_localhost on;' . block('docs/guides/customers.md', qr/queues_signature/));
+    http => 'queues_push_allow_localhost on;' . block('docs/webhooks/customers.md', qr/queues_signature/));
 my $client = $server->client;
 my $project = '/v1/organizations/acme/projects/shop';
-my @blocks = blocks('docs/guides/customers.md');
+my @blocks = blocks('docs/webhooks/customers.md');
 my ($emit) = grep { $_->{text} =~ /sender emit/ } @blocks;
 
 local $ENV{PYTHONDONTWRITEBYTECODE} = 1;
@@ -52,7 +52,7 @@ sub sender {
     my ($result) = $shell->run('QUEUES_PROJECT=acme/shop ENDPOINTS=run/endpoints.sqlite '
                                . 'MAX_BACKLOG=' . ($max_backlog // 1000)
                                . ' SETTINGS=' . ($settings // '')
-                               . " python3 docs/guides/customers/sender.py $arguments");
+                               . " python3 docs/examples/customers/sender.py $arguments");
 
     return $result->{ok} ? $result->{out} : "failed: $result->{out}";
 }
@@ -62,6 +62,8 @@ sub is_empty {
 
     return sender("failures $name") eq '';
 }
+
+# Users run it by this path, which is a symbolic link.
 
 my $consumer = spawn({ out => "$dir/reports.log", env => {
     QUEUES_URL => $server->url, QUEUES_KEY => $server->key, QUEUES_PROJECT => 'acme/shop',
@@ -182,7 +184,7 @@ is(sender('remove acme'), '', 'and it is repeated');
 
 # Adds an endpoint with the settings in a row of "Move from another sender".
 
-my $guide = slurp("$top/docs/guides/customers.md");
+my $guide = slurp("$top/docs/webhooks/customers.md");
 my $key = 'Secret42' x 4;
 
 sub add_moved {
@@ -230,7 +232,7 @@ is(sender('test redirects'), "The endpoint returned 302.\n", 'a redirect counts 
 
 my ($twice) = $shell->run(<<'END');
 QUEUES_PROJECT=acme/shop ENDPOINTS=run/twice.sqlite \
-    PYTHONPATH=src/clients/python:docs/guides/customers python3 -c '
+    PYTHONPATH=src/clients/python:docs/examples/customers python3 -c '
 import reports, types
 reports.open_database().execute("INSERT INTO endpoints VALUES (?, ?, ?)", ["a", "initech", "q"])
 job = types.SimpleNamespace(attributes={"ezgh.report": "s"}, data=dict(

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The README and every guide on the configuration that docs/install.md sets up,
+# The README and every guide on the configuration that docs/install/install.md sets up,
 # with this machine's nginx. t/deb/packages.t installs the packages themselves.
 
 use strict;
@@ -37,7 +37,7 @@ symlink $guides->dir, $shell->dir . '/home/guides' or die "symlink: $!\n";
 $guides->follow(map {
     +{ %$_, text => $_->{text} =~ s{/usr/share/doc/[\w-]+}{$top}gr }
 } grep { $_->{text} =~ /keys create (?:admin|guides)/ }
-  map { blocks("docs/$_") } qw/deploy.md install.md/);
+  map { blocks("docs/$_") } qw{deploy.md install/install.md});
 
 for my $file (glob "$folder/*.conf") {
     spurt($file, $shell->replaced($guides->with_ports(slurp($file)))
@@ -74,7 +74,7 @@ $guides->follow(grep {
     my $commands = $_->{kind} eq 'text' && $_->{after} || $_;
 
     $commands->{text} =~ m{^\. run/sqs\.env|^sqs\b|^python3 docs/}m;
-} blocks('docs/guides/sqs.md'));
+} blocks('docs/compatible/sqs.md'));
 
 unlike(($server->test_configuration)[1], qr/\[warn\](?!.*listen \.\.\. http2)/,
        'nginx -t has no warning');

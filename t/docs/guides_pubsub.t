@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The programs of docs/guides/pubsub.md, in each language: publishers and
+# The programs of docs/compatible/pubsub.md, in each language: publishers and
 # subscribers while Redis dies and nginx is reloaded, endpoints that verify tokens
 # and end in the middle. What is lost, done twice or left is a failure.
 #

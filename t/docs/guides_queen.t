@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The programs of docs/guides/queen.md, in each language: a producer and two
+# The programs of docs/compatible/queen.md, in each language: a producer and two
 # consumers, of which one is killed, while Redis dies and nginx is reloaded. There
 # must be one receipt of each event, in the order of its partition.
 #

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The programs in docs/guides/queues/: the producer and the worker
+# The programs in docs/examples/queues/: the producer and the worker
 # while Redis dies and nginx is reloaded, endpoints that end in the middle. What is
 # lost, done twice or left is a failure.
 #

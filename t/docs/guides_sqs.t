@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# Real SQS clients against "make run": the commands of docs/guides/sqs.md, which
+# Real SQS clients against "make run": the commands of docs/compatible/sqs.md, which
 # run orders.py and tasks.py, the programs t/client/sqs.py and sqs.mjs, and the
 # guide's settings for job frameworks.
 
@@ -35,7 +35,7 @@ wait_for { slurp("$dir/out") =~ /sqs\.env/ || gone($run) } 30;
 like(slurp("$dir/out"), qr{AWS_ENDPOINT_URL_SQS=http://127\.0\.0\.1:\d+$}m,
      'the endpoint is printed') or die "make run failed\n";
 
-my ($setup, @steps) = grep { $_->{kind} =~ /^(?:sh|text)$/ } blocks('docs/guides/sqs.md');
+my ($setup, @steps) = grep { $_->{kind} =~ /^(?:sh|text)$/ } blocks('docs/compatible/sqs.md');
 my ($worker) = grep { $_->{text} =~ /celery -A/ } @steps;
 my $key = slurp("$dir/run/key") =~ s/\n//r;
 my $client = NgxQueues::Client->new(port => $port, key => $key);

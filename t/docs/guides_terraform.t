@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The Terraform examples of docs/guides/sqs.md and pubsub.md, with OpenTofu and
+# The Terraform examples of docs/compatible/sqs.md and pubsub.md, with OpenTofu and
 # the real providers. It takes minutes, because the AWS provider waits after
 # each change. It is skipped unless TOFU_PREFIX or build/tofu has them:
 #
@@ -126,7 +126,7 @@ resource "google_pubsub_subscription" "push" {
 END
 
 my $config = join "\n", $more,
-    map { block("docs/guides/$_", qr/^provider /m) } 'sqs.md', 'pubsub.md';
+    map { block("docs/compatible/$_", qr/^provider /m) } 'sqs.md', 'pubsub.md';
 
 sub tofu {
     my (@arguments) = @_;

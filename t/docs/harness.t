@@ -16,14 +16,14 @@ use NgxQueues::Server;
 
 # blocks: their kinds, and what they are behind
 
-my @blocks = NgxQueues::Docs::blocks('docs/guides/pubsub.md');
+my @blocks = NgxQueues::Docs::blocks('docs/compatible/pubsub.md');
 
 is((grep { $_->{kind} eq '' } @blocks), 0, 'blocks have kinds');
 is((grep { $_->{kind} eq 'json' && $_->{after} && $_->{after}{kind} eq 'sh' }
         @blocks), 2, 'an answer is behind its call');
-like(NgxQueues::Docs::block('docs/install.md', qr/^load_module/), qr/queues_api;/,
+like(NgxQueues::Docs::block('docs/install/install.md', qr/^load_module/), qr/queues_api;/,
      'a block by what it has');
-ok(!eval { NgxQueues::Docs::block('docs/install.md', qr/^apt-get /m); 1 },
+ok(!eval { NgxQueues::Docs::block('docs/install/install.md', qr/^apt-get /m); 1 },
    'one, not several');
 
 # shapes

@@ -96,17 +96,18 @@ sub stale {
 }
 
 is_deeply([ stale('src/example.c', references(<<'END')) ],
-/* docs/limits.md, limits.md, docs/gone.md and t/docs/other.t.  See "Tests" in
- * docs/development.md, and "No such section" in
- * docs/development.md. */
-log("see docs/development.md#tests, or docs/"
-    "development.md#gone.");
+/* docs/reference/limits.md, deploy.md, docs/gone.md and t/docs/other.t.  See "Tests" in
+ * docs/internals/development.md, and "No such section" in
+ * docs/internals/development.md. */
+log("see docs/internals/development.md#tests, or docs/"
+    "internals/development.md#gone.");
 END
           [ map { "src/example.c: docs/$_" }
-                'gone.md', 'development.md#no-such-section', 'development.md#gone' ],
+                'gone.md', 'internals/development.md#no-such-section',
+                'internals/development.md#gone' ],
           'a stale path, section or anchor is noticed');
 
-my @sources = qw{ngx_queues_module.c docs/api/openapi.yaml docs/queuectl.1};
+my @sources = qw{ngx_queues_module.c docs/api/openapi.yaml};
 
 File::Find::find({ no_chdir => 1, wanted => sub { push @sources, $_ if -f } },
                  qw{src redis docs/examples});

@@ -23,7 +23,7 @@ my $app = NgxQueues::Endpoint->new(plain => 1);
 my $site = NgxQueues::Client->new(port => $port);
 my $secret = 'whsec_' . 's' x 32;
 my $event = '{"type": "invoice.paid"}';
-my $GUIDE = 'docs/guides/gates.md';
+my $GUIDE = 'docs/requests/gates.md';
 my $permissions = join ',', slurp("$top/$GUIDE") =~ /`(queues\.[a-z.]+)`/g;
 my $server = NgxQueues::Server->new(start => 0,
     keys => [ sha256_hex('qk_deploy') . " deploy $permissions acme/shop/*" ],
@@ -121,7 +121,7 @@ like(slurp("$top/README.md"), qr/This is version \Q$version\E\./, 'the version i
 
 my %seen;
 my @ports = map { slurp("$top/$_") =~ /^ *listen +127\.0\.0\.1:(\d+)/mg }
-    'docs/examples/inbox.conf', grep { m{^(?:README|docs/(?:guides|jobs)/)} } pages();
+    'docs/examples/inbox.conf', grep { m{^(?:README|docs/(?:jobs|webhooks|requests|compatible)/)} } pages();
 
 cmp_ok(scalar @ports, '>', 5, 'the examples have servers');
 is(join(' ', grep { $seen{$_}++ } @ports), '', 'each on its own port');

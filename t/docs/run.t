@@ -2,7 +2,7 @@
 
 # "make run", and the commands of README.md and the guides against it: http.md,
 # retries.md, dead-letters.md, scheduling.md, keys.md, duplicates.md,
-# tenants.md, ordering.md, webhooks.md, enqueue.md, providers.md, replies.md, gates.md,
+# tenants.md, ordering.md, send.md, receive.md, providers.md, replies.md, gates.md,
 # results.md, pubsub.md, queen.md and quickstart.md. Only ports change, and the project
 # of the programs in Node.js.
 # t/docs/guides_sqs.t has the SQS guide.

@@ -30,7 +30,7 @@ sub grouped {
     return $number =~ s/(?<=\d)(?=(?:\d{3})+$)/,/gr;
 }
 
-# unit => size, suffix in nginx.conf and queuectl, name in docs/limits.md
+# unit => size, suffix in nginx.conf and queuectl, name in docs/reference/limits.md
 my %scales = (
     seconds => [[86_400, 'd', 'days'], [3600, 'h', 'hours'],
                 [60, 'm', 'minutes'], [1, 's', 'seconds']],
@@ -177,7 +177,7 @@ check($openapi, qr/^    Queue:.*?required: \[(.*?)\]/ms, \@in_api,
 my %in_aws = map { $_ => 1 } qw/VisibilityTimeout ReceiveMessageWaitTimeSeconds DelaySeconds
     MessageRetentionPeriod MaximumMessageSize ContentBasedDeduplication/;
 
-check('docs/api/sqs.md', $whole, [ grep { $_->{sqs} } @plain ], sub {
+check('docs/compatible/sqs-differences.md', $whole, [ grep { $_->{sqs} } @plain ], sub {
     my ($setting) = @_;
     my ($min, $max, $default) = map { grouped($setting->{$_}) } qw/min max sqs_default/;
 
@@ -206,7 +206,7 @@ my %titles = (visibility => 'Visibility timeout', wait => 'Long poll',
               retention => 'Retention, including delays and retries',
               delay => 'Delay of a queue');
 
-check('docs/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms,
+check('docs/reference/limits.md', qr/^[|] \[Queues\](.*?)^[|] \[SQS\]/ms,
       [ grep { !is_switch($_) && $_->{list} ne 'OPTION' } @in_api ], sub {
     my ($setting) = @_;
     my ($number, undef, $unit) = scale($setting, 'max');

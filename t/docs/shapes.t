@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# What the pages of the APIs (queues.md, queen.md, pubsub.md) and security.md show in
+# What the pages of the APIs and security.md show in
 # JSON without a command before it: bodies are sent, answers and requests are
 # compared with what the server says (NgxQueues::Docs::Shape).
 
@@ -90,10 +90,10 @@ sub filled {
 
 my $shop = '/v1/organizations/acme/projects/shop';
 
-# queues.md: a message, and its delivery
+# queues-api.md: a message, and its delivery
 
 my $s = $p->subscribe(state => 'paused', path => '/queues/orders');
-my ($delivery) = json_with('docs/api/queues.md', qr/"deliveryId"/);
+my ($delivery) = json_with('docs/reference/queues-api.md', qr/"deliveryId"/);
 my $message = { %{ $delivery->{messages}[0] }{qw/body attributes/} };
 
 ok_json($c->post($s->queue->path('/messages'), $message));
@@ -107,15 +107,15 @@ my $jobs = NgxQueues::Queue->new($p->server);
 my @job_ids = $jobs->send(qw/failed new/);
 
 $jobs->fail(300, 'card declined', $jobs->receive);
-fits_ok(json_with('docs/api/queues.md', qr/"lastFailure"/),
+fits_ok(json_with('docs/reference/queues-api.md', qr/"lastFailure"/),
         ok_json($jobs->get('/messages?state=inFlight')), 'a waiting retry');
-fits_ok(json_with('docs/api/queues.md', qr/"message_not_waiting"/),
+fits_ok(json_with('docs/reference/queues-api.md', qr/"message_not_waiting"/),
         ok_json($jobs->post('/messages/run-now', { messageIds => \@job_ids })),
         'run-now');
 
 my $packed = NgxQueues::PackedQueue->new($p->server, $backlog, project => 'o/files');
 
-fits_ok(json_with('docs/api/queues.md', qr/"bodyLost"/),
+fits_ok(json_with('docs/reference/queues-api.md', qr/"bodyLost"/),
         ($packed->add('a1')->lose('a1')->peek)[0], 'a lost body');
 
 my $raw = $p->subscribe(path => '/hooks', format => 'raw');
@@ -132,7 +132,7 @@ my %forms = (
 
 for my $sent ($request, $raw->wait(1)) {
     my ($head, $body) = split /\n\n/,
-        block('docs/api/queues.md', qr/^POST \Q$sent->{path}\E HTTP/m);
+        block('docs/reference/queues-api.md', qr/^POST \Q$sent->{path}\E HTTP/m);
     my (undef, @lines) = split /\n/, $head;
 
     for (@lines) {
@@ -146,10 +146,10 @@ for my $sent ($request, $raw->wait(1)) {
     is("$sent->{body}\n", $body, 'its body') if $body;
 }
 
-# queen.md
+# queen-differences.md
 
 my $at = '/api/v1';
-my $page = 'docs/api/queen.md';
+my $page = 'docs/compatible/queen-differences.md';
 
 sub pushed {
     my ($queue, $id, @more) = @_;
@@ -223,10 +223,10 @@ fits_ok(json_with($page, qr/"effectiveReady"/),
         ok_json($c->get("$at/resources/queues/orders/depth?group=billing")),
         'depth');
 
-# pubsub.md
+# pubsub-differences.md
 
 $at = '/v1/projects/shop';
-$page = 'docs/api/pubsub.md';
+$page = 'docs/compatible/pubsub-differences.md';
 
 my $r = $c->get("$at/topics/orders");
 
@@ -281,7 +281,7 @@ fits_ok(shown($wrapped), $request->{json}, 'its body');
 is_deeply($request->{json}{message}{attributes}, { key => 'value' },
           'its attributes');
 
-# the lines of pubsub.md for Google's client, after those that make it
+# the lines of pubsub-differences.md for Google's client, after those that make it
 
 my $dir = temp_dir();
 

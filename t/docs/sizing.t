@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The figures of docs/sizing.md follow from the benchmark results, and the example
+# The figures of docs/operate/sizing.md follow from the benchmark results, and the example
 # projects of docs/operate/cluster.md have the slots that it shows.
 
 use strict;
@@ -12,8 +12,8 @@ use Test::More;
 use NgxQueues::Process qw/slurp free_port/;
 use NgxQueues::RedisServer;
 
-my $sizing = slurp("$NgxQueues::Process::top/docs/sizing.md");
-my $benchmarks = slurp("$NgxQueues::Process::top/docs/benchmark-results.md");
+my $sizing = slurp("$NgxQueues::Process::top/docs/operate/sizing.md");
+my $benchmarks = slurp("$NgxQueues::Process::top/docs/reference/benchmark-results.md");
 
 sub cells { return map { s/^ +| +$//gr } $_[0] =~ /\|([^|]+)/g }
 

@@ -89,7 +89,7 @@ subtest 'the backlog is bounded' => sub {
 
 subtest "the guide's fallback" => sub {
     my ($signature, $locations) = split /\n/,
-        block('docs/guides/enqueue.md', qr/error_page/), 2;
+        block('docs/webhooks/receive.md', qr/error_page/), 2;
 
     my $post = sub {
         my ($body, $secret) = @_;

@@ -208,7 +208,7 @@ subtest 'the example inbox' => sub {
     purge();
 };
 
-my $providers = 'docs/guides/providers.md';
+my $providers = 'docs/webhooks/providers.md';
 my $stripe = block($providers, qr/verify=payments/) =~ s{secret_file=\K}{/etc/nginx/}r;
 
 subtest "the guide's lines for Stripe" => sub {
@@ -228,7 +228,7 @@ subtest "the guide's lines for Stripe" => sub {
 };
 
 subtest "the guide's replay after an hour" => sub {
-    my $guide = 'docs/guides/replay.md';
+    my $guide = 'docs/webhooks/replay.md';
     my ($signature) = $stripe =~ /^(.*?;)/;
     my ($archive, $location) = block($guide, qr/copy=/) =~ /^(.*?;)\s*(.*)/s;
     my $cli = NgxQueues::Cli->new(server => $server, project => 'acme/shop');
@@ -340,7 +340,7 @@ subtest 'dead letters that are redriven after an hour' => sub {
 };
 
 subtest "the application's TwiML" => sub {
-    my ($signature, $location) = block('docs/guides/replies.md', qr/twilio/)
+    my ($signature, $location) = block('docs/requests/replies.md', qr/twilio/)
         =~ s/reply=10s/reply=5m/r =~ /^(.*?;)\s*(.*)/s;
 
     configure($signature . $inbox =~ s/location \/webhooks \{.*?\}/$location/sr);

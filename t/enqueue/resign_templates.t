@@ -19,7 +19,7 @@ use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Senders;
 use NgxQueues::Server;
 
-my $GUIDE = 'docs/guides/providers.md';
+my $GUIDE = 'docs/webhooks/providers.md';
 
 my $senders = NgxQueues::Senders->new;
 my $app = NgxQueues::Endpoint->new(plain => 1);

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The complete configurations of docs/guides/gates.md do what the guide says.
+# The complete configurations of docs/requests/gates.md do what the guide says.
 
 use strict;
 use warnings;
@@ -24,7 +24,7 @@ my ($site, $app);
 sub start_site {
     my ($gate, %changes) = @_;
 
-    my $text = block('docs/guides/gates.md', qr{queues_gate acme/shop/$gate });
+    my $text = block('docs/requests/gates.md', qr{queues_gate acme/shop/$gate });
     my ($limit) = $text =~ /(max_concurrency=\d+)/;
 
     %changes = (%changes, "acme/shop/$gate" => 'o/p/app', '10.0.1.0/24' => $OWN_HOST,

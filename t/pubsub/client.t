@@ -35,7 +35,7 @@ for (glob "$NgxQueues::Process::top/t/client/{pubsub*,pubsub/*}.mjs") {
 
 # which is what the page shows of them
 
-my $page = slurp("$NgxQueues::Process::top/docs/api/pubsub.md");
+my $page = slurp("$NgxQueues::Process::top/docs/compatible/pubsub-differences.md");
 my ($verifier, $client) = $page =~ /^```js\n(import .*?)^```$/msg;
 
 like(slurp("$dir/pubsub.mjs"), qr/^\Q$client\E/m, 'the client of the page');

@@ -24,7 +24,7 @@ use NgxQueues::Process qw/spawn gone free_port temp_dir slurp spurt/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $GUIDE = 'docs/guides/customers.md';
+my $GUIDE = 'docs/webhooks/customers.md';
 my %LIBRARIES = (clerk => '@clerk/backend', octokit => '@octokit/webhooks',
                  polar => '@polar-sh/sdk', stripe => 'stripe');
 my @NAMES = sort keys %LIBRARIES;
@@ -56,7 +56,7 @@ my $node = $clock->run(sub {
 spurt("$dir/polar.secret", "$SECRET\n");
 
 my ($polar, $location) = split /\n\n/,
-    block('docs/guides/providers.md', qr/verify=polar/) =~ s{/etc/nginx}{$dir}r;
+    block('docs/webhooks/providers.md', qr/verify=polar/) =~ s{/etc/nginx}{$dir}r;
 my $http = "queues_push_allow_localhost on; $polar" . block($GUIDE, qr/queues_signature/)
            . inbox_conf() =~ s/:3000\b/:$app_port/r =~ s/:8000;/:$inbox_port; $location/r;
 my $server = $clock->run(sub { NgxQueues::Server->new(http => $http) });

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# With the retry policy of docs/guides/webhooks.md, an endpoint that fails until the
+# With the retry policy of docs/webhooks/send.md, an endpoint that fails until the
 # retention ends leaves every event in the dead-letter queue.
 
 use strict;
@@ -18,7 +18,7 @@ use NgxQueues::Wait;
 
 my $dir = temp_dir() . '/backlog';
 my $push = NgxQueues::Push->new(clock => 1, http => directives($dir));
-my ($delays) = slurp("$NgxQueues::Process::top/docs/guides/webhooks.md")
+my ($delays) = slurp("$NgxQueues::Process::top/docs/webhooks/send.md")
                =~ /"delaysSeconds": \[([\d, ]+)\], "pauseOn": \[410\]/;
 
 # It is bound but does not listen, so it refuses connections.

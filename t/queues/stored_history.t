@@ -58,7 +58,7 @@ my %point = (at => $at, sent => 5, acknowledged => 1, deadLettered => 0, visible
 my $minutes = { stepSeconds => 60, points => [\%point] };
 
 is_deeply($standard->get($_)->{json}, $minutes, $_) for '/history', '/history?range=3h';
-is(join("\n", fits(shown(block('docs/api/queues.md', qr/"stepSeconds"/)), $minutes)), '',
+is(join("\n", fits(shown(block('docs/reference/queues-api.md', qr/"stepSeconds"/)), $minutes)), '',
    'as the reference shows');
 is_deeply($standard->get('/history?range=7d')->{json},
           { stepSeconds => 3600, points => [\%point] }, 'by hour');

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The configurations of docs/guides/replies.md in front of Express, Django and
+# The configurations of docs/requests/replies.md in front of Express, Django and
 # PHP-FPM. DJANGO_PYTHON selects another Python than Debian's.
 
 use strict;
@@ -17,7 +17,7 @@ use NgxQueues::Replies 'summary';
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $GUIDE = 'docs/guides/replies.md';
+my $GUIDE = 'docs/requests/replies.md';
 my %FORM = ('Content-Type' => 'application/x-www-form-urlencoded');
 
 my $top = $NgxQueues::Process::top;

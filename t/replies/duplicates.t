@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# Which deduplicated requests share a reply (docs/guides/replies.md, "Duplicate requests").
+# Which deduplicated requests share a reply (docs/requests/replies.md, "Duplicate requests").
 
 use strict;
 use warnings;
@@ -37,7 +37,7 @@ my @ADDRESSES = qw/cf-connecting-ip fastly-client-ip forwarded true-client-ip x-
     x-azure-socketip x-envoy-external-address x-forwarded-for x-original-forwarded-for x-real-ip/;
 
 my $top = $NgxQueues::Process::top;
-my ($table) = slurp("$top/docs/guides/replies.md") =~ /^These headers change.*?\n\n(.*?)\n\n/ms;
+my ($table) = slurp("$top/docs/requests/replies.md") =~ /^These headers change.*?\n\n(.*?)\n\n/ms;
 my @PER_ATTEMPT = $table =~ /`(.*?)`/g;
 
 my $secret = temp_dir() . '/secret';

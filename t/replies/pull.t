@@ -97,7 +97,7 @@ subtest "the reference's example" => sub {
     my $handle = receive($jobs)->{receiptHandle};
 
     $worker->post('/v1/receipts/reply',
-                  block('docs/api/queues.md', qr{text/csv}) =~ s/AQ[^"]*/$handle/r);
+                  block('docs/reference/queues-api.md', qr{text/csv}) =~ s/AQ[^"]*/$handle/r);
     is(summary($url), '200 a,b', 'its reply');
 };
 

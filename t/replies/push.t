@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # The response of an unwrap target: how it is captured, and what becomes of its
-# message (docs/guides/replies.md, "Which responses reach the client").
+# message (docs/requests/replies.md, "Which responses reach the client").
 
 use strict;
 use warnings;

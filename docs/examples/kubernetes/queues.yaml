@@ -1,4 +1,4 @@
-# Two brokers, and workers that KEDA scales. docs/kubernetes.md explains this
+# Two brokers, and workers that KEDA scales. docs/install/kubernetes.md explains this
 # file, and creates the Secrets "broker" and "clients".
 
 apiVersion: v1

@@ -23,7 +23,7 @@ groups:
           severity: '{{ if or $labels.minor (eq $labels.code "deliveries_failing") }}warning{{ else }}critical{{ end }}'
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}{{ $labels.gate }}: {{ $labels.code }}"
-          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
+          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/operate/monitoring.md#problems."
 
       # A pause or a backlog alerts only while messages wait.
       - alert: QueuesNeedsAttention
@@ -38,7 +38,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}{{ $labels.gate }}: {{ $labels.code }}"
-          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
+          description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/operate/monitoring.md#problems."
 
       # The next two problems last for days, so they alert only after new messages.
       # If the metrics show no queue with new ones, the alert names the project.
@@ -76,7 +76,7 @@ groups:
           severity: warning
         annotations:
           summary: "Webhooks are rejected for their signature ({{ $labels.reason }})"
-          description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/guides/providers.md#401-responses-to-webhooks."
+          description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/webhooks/providers.md#401-responses-to-webhooks."
 
       - alert: QueuesMessagesDropped
         expr: >
@@ -86,7 +86,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }}: messages were dropped after too many deliveries"
-          description: "A subscription needs a dead-letter topic that has a subscription. See docs/api/pubsub.md#counts."
+          description: "A subscription needs a dead-letter topic that has a subscription. See docs/compatible/pubsub-differences.md#counts."
 
   - name: queues-archives
     rules:
@@ -98,7 +98,7 @@ groups:
           severity: warning
         annotations:
           summary: "Requests were stored without a copy in their archive ({{ $labels.outcome }})"
-          description: "They cannot be replayed. The error log names the archive and the cause. See docs/guides/replay.md."
+          description: "They cannot be replayed. The error log names the archive and the cause. See docs/webhooks/replay.md."
 
   - name: queues-nodes
     rules:
@@ -145,7 +145,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot apply a queues_queue directive"
-          description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/guides/enqueue.md#when-the-application-fails."
+          description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/webhooks/receive.md#when-the-application-fails."
 
       - alert: QueuesBacklogPathFailing
         expr: queues_redis_risk{check="backlog_path"} == 1
@@ -323,7 +323,7 @@ groups:
           severity: info
         annotations:
           summary: "Metrics omit some queues or projects"
-          description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics. For other causes, see queues_projects_complete in docs/metrics.md."
+          description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics. For other causes, see queues_projects_complete in docs/reference/metrics.md."
 
   - name: queues-projects
     rules:
@@ -349,4 +349,4 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value | humanizePercentage }} of push deliveries fail ({{ $labels.api }})"
-          description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/guides/webhooks.md#failed-push-deliveries."
+          description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/webhooks/send.md#failed-push-deliveries."

@@ -89,7 +89,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a }
             exp_annotations:
               summary: "a cannot apply a queues_queue directive"
-              description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/guides/enqueue.md#when-the-application-fails."
+              description: "Messages may be accepted but not delivered. Search the nginx error log for 'cannot apply'. See docs/webhooks/receive.md#when-the-application-fails."
 
   - name: the backlog directory fails, and a file is lost
     interval: 1m
@@ -375,7 +375,7 @@ tests:
               severity: info
             exp_annotations:
               summary: Metrics omit some queues or projects
-              description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics. For other causes, see queues_projects_complete in docs/metrics.md."
+              description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics. For other causes, see queues_projects_complete in docs/reference/metrics.md."
 
   - name: copies are skipped
     interval: 1m
@@ -393,7 +393,7 @@ tests:
           - exp_labels: { severity: warning, outcome: skipped }
             exp_annotations:
               summary: Requests were stored without a copy in their archive (skipped)
-              description: "They cannot be replayed. The error log names the archive and the cause. See docs/guides/replay.md."
+              description: "They cannot be replayed. The error log names the archive and the cause. See docs/webhooks/replay.md."
 
   - name: endpoints fail
     interval: 1m
@@ -415,7 +415,7 @@ tests:
               api: queues
             exp_annotations:
               summary: 25% of push deliveries fail (queues)
-              description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/guides/webhooks.md#failed-push-deliveries."
+              description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/webhooks/send.md#failed-push-deliveries."
 
   - name: one shard is down
     interval: 1m
@@ -531,15 +531,15 @@ tests:
           - exp_labels: {organization: o, project: p, queue: q, code: jobs_failing, severity: critical}
             exp_annotations:
               summary: "o/p q: jobs_failing"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/operate/monitoring.md#problems."
           - exp_labels: {organization: o, project: p, gate: app, code: application_failing, severity: critical}
             exp_annotations:
               summary: "o/p app: application_failing"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/operate/monitoring.md#problems."
           - exp_labels: {organization: o, project: p, queue: app, code: deliveries_failing, severity: warning}
             exp_annotations:
               summary: "o/p app: deliveries_failing"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/operate/monitoring.md#problems."
       - alertname: QueuesFailing
         eval_time: 13m
 
@@ -569,15 +569,15 @@ tests:
           - exp_labels: {organization: o, project: p, queue: q, code: old_backlog, severity: warning}
             exp_annotations:
               summary: "o/p q: old_backlog"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/operate/monitoring.md#problems."
           - exp_labels: {organization: o, project: p, queue: empty, code: senders_denied, severity: warning}
             exp_annotations:
               summary: "o/p empty: senders_denied"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/operate/monitoring.md#problems."
           - exp_labels: {organization: o, project: p, gate: app, code: paused, severity: warning}
             exp_annotations:
               summary: "o/p app: paused"
-              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/monitoring.md#problems."
+              description: "For the cause and the next step, open the dashboard, or run 'queuectl queues list' or 'queuectl gates list'. See docs/operate/monitoring.md#problems."
       - alertname: QueuesFailing
         eval_time: 11m
 
@@ -692,7 +692,7 @@ tests:
           - exp_labels: {organization: o, project: omitted, severity: critical}
             exp_annotations:
               summary: "o/omitted: messages were dropped after too many deliveries"
-              description: "A subscription needs a dead-letter topic that has a subscription. See docs/api/pubsub.md#counts."
+              description: "A subscription needs a dead-letter topic that has a subscription. See docs/compatible/pubsub-differences.md#counts."
 
   - name: a wrong signature for an omitted inbox alerts, and a missing one does not
     interval: 1m
@@ -712,6 +712,6 @@ tests:
           - exp_labels: { severity: warning, reason: invalid }
             exp_annotations:
               summary: Webhooks are rejected for their signature (invalid)
-              description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/guides/providers.md#401-responses-to-webhooks."
+              description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/webhooks/providers.md#401-responses-to-webhooks."
       - alertname: QueuesSignaturesRejected
         eval_time: 15m

@@ -1,6 +1,6 @@
 
 /*
- * "make docs" writes docs/metrics.md from this table.  Only that page shows a
+ * "make docs" writes docs/reference/metrics.md from this table.  Only that page shows a
  * row's labels and the comment above it.  t/admin/metrics.t checks the labels.
  */
 
@@ -52,7 +52,7 @@ const ngx_queues_api_family_t
         "Messages acknowledged by consumers or endpoints. For Queen, ack "
         "items of any status."),
 
-    /* See [401 responses](docs/guides/providers.md#401-responses-to-webhooks). */
+    /* See [401 responses](docs/webhooks/providers.md#401-responses-to-webhooks). */
     ngx_queues_family(SIGNATURE_FAILURES, counter,
         "queues_signature_failures_total", "reason",
         "Requests that `verify=` rejected, by reason."),
@@ -63,7 +63,7 @@ const ngx_queues_api_family_t
         "Sends and other writes that were rejected for lack of space, by "
         "reason."),
 
-    /* See the [classes](docs/guides/webhooks.md#failed-push-deliveries). */
+    /* See the [classes](docs/webhooks/send.md#failed-push-deliveries). */
     ngx_queues_family(DELIVERIES, counter,
         "queues_deliveries_total", "api,outcome",
         "Push delivery attempts. The outcome is `ok` or a failure class."),
@@ -90,17 +90,17 @@ const ngx_queues_api_family_t
         "Runs of schedules: `sent`, `skipped` (`overlap=skip`), `missed`, or "
         "`failed` and to be retried."),
 
-    /* See [Archives](docs/guides/replay.md). */
+    /* See [Archives](docs/webhooks/replay.md). */
     ngx_queues_family(COPIES, counter,
         "queues_enqueue_copies_total", "outcome",
         "Copies for an archive: `stored`, `skipped` (to save memory) or "
         "`failed`."),
 
-    /* See [Reports](docs/api/queues.md#reports). */
+    /* See [Reports](docs/reference/queues-api.md#reports). */
     ngx_queues_family(REPORTS, counter, "queues_push_reports_total", "outcome",
         "Delivery reports: `stored`, `skipped` (to save memory) or `failed`."),
 
-    /* See [Replies](docs/guides/replies.md). */
+    /* See [Replies](docs/requests/replies.md). */
     ngx_queues_family(REPLIES, counter, "queues_replies_total", "outcome",
         "Requests that asked for a reply. The client got the application's "
         "response (`returned`), a reply URL (`pending`, or `limited` if too "
@@ -111,7 +111,7 @@ const ngx_queues_api_family_t
         "queues_reply_waiting_requests", "",
         "Requests that are waiting for a reply, or for a job to finish."),
 
-    /* See the [variables](docs/monitoring.md#access-log-variables). */
+    /* See the [variables](docs/operate/monitoring.md#access-log-variables). */
     ngx_queues_family(GATE_REQUESTS, counter,
         "queues_gate_requests_total", "organization,project,gate,outcome",
         "Requests that have left the gate. The outcomes are the values of "
@@ -203,7 +203,7 @@ const ngx_queues_api_family_t
         "1 if `maxmemory-policy` is not `noeviction`, also if the policy is "
         "supported. Absent while disconnected or without `INFO`."),
 
-    /* See [Checks](docs/metrics.md#checks). */
+    /* See [Checks](docs/reference/metrics.md#checks). */
     ngx_queues_family(REDIS_RISK, gauge, "queues_redis_risk", "check",
         "1 if the check fails for any shard, 0 if it passes for all. Absent "
         "if the result is unknown or the risk is accepted."),
@@ -229,7 +229,7 @@ const ngx_queues_api_family_t
 
     /* projects and queues */
 
-    /* See [Problems](docs/monitoring.md#problems). */
+    /* See [Problems](docs/operate/monitoring.md#problems). */
     ngx_queues_family(PROBLEM, gauge,
         "queues_problem", "organization,project,queue,gate,code,severity,minor",
         "1 while a queue, Pub/Sub subscription or gate has the problem. A "

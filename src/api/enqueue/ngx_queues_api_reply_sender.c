@@ -18,7 +18,7 @@ typedef struct {
 
 /*
  * Never add a header that can identify a user.  A signature without a timestamp
- * is the same in each attempt.  docs/guides/replies.md has the same list.
+ * is the same in each attempt.  docs/requests/replies.md has the same list.
  */
 
 static ngx_str_t  ngx_queues_api_reply_attempt_headers = ngx_string(

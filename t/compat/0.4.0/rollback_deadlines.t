@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# After a rollback to 0.4.0, the command in docs/upgrading-older.md lets idempotency records expire.
+# After a rollback to 0.4.0, the command in docs/reference/upgrading-older.md lets idempotency records expire.
 
 use strict;
 use warnings;
@@ -13,7 +13,7 @@ use NgxQueues::Process ();
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 
-my ($command) = grep { /PEXPIREAT/ } map { $_->{text} } blocks('docs/upgrading-older.md');
+my ($command) = grep { /PEXPIREAT/ } map { $_->{text} } blocks('docs/reference/upgrading-older.md');
 my ($script, $deadlines) = $command =~ /EVAL '(.*)' 1 '(.*)'/s;
 
 my $redis = NgxQueues::RedisServer->new(clock => 1);

@@ -1,6 +1,6 @@
 package NgxQueues::Frameworks;
 
-# Tests the recipes of docs/guides/sqs.md with the real job frameworks:
+# Tests the recipes of docs/compatible/sqs.md with the real job frameworks:
 #
 #     NgxQueues::Frameworks::test_all(start => \&start, client => $client, dir => $dir);
 #
@@ -23,7 +23,7 @@ use NgxQueues::Docs 'block';
 use NgxQueues::Process qw/reap stop slurp spurt/;
 use NgxQueues::Wait;
 
-my $PAGE = 'docs/guides/sqs.md';
+my $PAGE = 'docs/compatible/sqs.md';
 my $QUEUES = '/v1/organizations/acme/projects/shop/queues';
 my $top = $NgxQueues::Process::top;
 my $programs = "$top/t/client/frameworks";
@@ -42,7 +42,7 @@ my @frameworks = (
 sub test_all {
     my (%broker) = @_;
 
-    ok(index(slurp("$top/docs/guides/sqs/tasks.py"), block($PAGE, qr/Celery\(/)) > 0,
+    ok(index(slurp("$top/docs/examples/sqs/tasks.py"), block($PAGE, qr/Celery\(/)) > 0,
        "the guide's Celery settings are those of tasks.py");
 
     for my $framework (@frameworks) {
@@ -79,7 +79,7 @@ sub start {
 
     return $self->{start}->("QUEUE=$self->{queue} JOBS=$self->{jobs}"
         . ' FETCH_AHEAD=' . ($self->{ahead} // '')
-        . " PYTHONUNBUFFERED=1 PYTHONPATH=docs/guides/sqs exec $self->{command} @arguments");
+        . " PYTHONUNBUFFERED=1 PYTHONPATH=docs/examples/sqs exec $self->{command} @arguments");
 }
 
 sub send_jobs {

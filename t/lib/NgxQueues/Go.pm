@@ -1,6 +1,6 @@
 package NgxQueues::Go;
 
-# The programs in Go that readers are given, built: docs/guides/*/*.go, each by
+# The programs in Go that readers are given, built: docs/examples/*/*.go, each by
 # itself, and the endpoint of t/client.
 #
 #     my $binary = NgxQueues::Go::binary('queues/worker');
@@ -28,7 +28,7 @@ sub packages {
     my %packages = ('client/endpoint' => [map { "$top/t/client/$_.go" }
                                               qw/deliveries serve/]);
 
-    for (glob "$top/docs/guides/*/*.go") {
+    for (glob "$top/docs/examples/*/*.go") {
         my ($name) = m{([^/]+/[^/]+)\.go\z};
 
         $packages{$name} = [$_];

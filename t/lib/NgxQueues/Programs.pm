@@ -68,7 +68,7 @@ sub command {
 
     # once: one that starts now may be reading it
 
-    NgxQueues::Process::spurt($file, slurp("$top/docs/guides/$name.$suffix"))
+    NgxQueues::Process::spurt($file, slurp("$top/docs/examples/$name.$suffix"))
         if !-e $file;
 
     return ($runs, $file);

@@ -1,6 +1,6 @@
 package NgxQueues::Senders;
 
-# The providers of "More senders" in docs/guides/providers.md: the guide's
+# The providers of "More senders" in docs/webhooks/providers.md: the guide's
 # configuration, its files, and signed requests.
 #
 #     my $senders = NgxQueues::Senders->new;
@@ -18,7 +18,7 @@ use NgxQueues::Docs 'block';
 use NgxQueues::Jwt;
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 
-my $GUIDE = 'docs/guides/providers.md';
+my $GUIDE = 'docs/webhooks/providers.md';
 
 my %KEYS = (discord => 'ed25519', sendgrid => 'ec');
 

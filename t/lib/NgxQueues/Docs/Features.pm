@@ -22,7 +22,7 @@ our @JOB_FEATURES = qw/retries dead-letters scheduling keys results duplicates t
 
 my @followed = (
     'README.md', 'docs/quickstart.md',
-    (map { "docs/guides/$_.md" } qw/webhooks enqueue providers/),
+    (map { "docs/webhooks/$_.md" } qw/send receive providers/),
     map { "docs/jobs/$_.md" } 'http', @JOB_FEATURES,
 );
 
@@ -31,21 +31,21 @@ my @elsewhere = (
     (map { [$_, 'json', qr/./, 't/docs/run.t'] } grep { slurp("$top/$_") =~ /^```json/m } @followed),
     (map { ["docs/jobs/$_.md", 'python', qr{\A# run/}, 't/docs/run.t'] } 'http', @JOB_FEATURES),
     (map { ["docs/jobs/$_.md", 'js', qr{\A// run/}, 't/docs/run.t'] } @JOB_FEATURES),
-    (map { ["docs/guides/$_.md", 'sh', qr/./, 't/docs/run.t'] } qw/replies gates/),
-    ['docs/guides/customers.md', 'sh', qr/./, 't/docs/guides_customers.t'],
-    (map { ['docs/guides/replay.md', $_, qr/./, 't/enqueue/providers_client.t'] }
+    (map { ["docs/requests/$_.md", 'sh', qr/./, 't/docs/run.t'] } qw/replies gates/),
+    ['docs/webhooks/customers.md', 'sh', qr/./, 't/docs/guides_customers.t'],
+    (map { ['docs/webhooks/replay.md', $_, qr/./, 't/enqueue/providers_client.t'] }
          qw/sh nginx/),
     (map { ['docs/jobs/node.md', $_, qr/./, 't/docs/node.t'] } qw/sh js ts/),
     (map { ['docs/jobs/ordering.md', $_, qr/\A\S+ flow\./, 't/docs/flows.t'] } qw/js python/),
     (map { ['docs/jobs/django.md', $_, qr/./, 't/docs/django.t'] } qw/sh python/),
     (map { ['docs/jobs/python.md', $_, qr/./, 't/docs/python.t'] } qw/sh python/),
     ['docs/directives.md', 'nginx', qr/./, 't/docs/directives.t'],
-    ['docs/api/queues.md', 'http', qr/^EZGH-Signature/m, 't/docs/shapes.t'],
-    ['docs/api/queues.md', 'json', qr/"deliveryId"|"message_not_waiting"/,
+    ['docs/reference/queues-api.md', 'http', qr/^EZGH-Signature/m, 't/docs/shapes.t'],
+    ['docs/reference/queues-api.md', 'json', qr/"deliveryId"|"message_not_waiting"/,
      't/docs/shapes.t'],
-    ['docs/api/queues.md', 'json', qr/"bodyLost"/, 't/docs/shapes.t'],
-    ['docs/api/queues.md', 'json', qr/"stepSeconds"/, 't/queues/stored_history.t'],
-    ['docs/api/queues.md', 'json', qr{text/csv}, 't/replies/pull.t'],
+    ['docs/reference/queues-api.md', 'json', qr/"bodyLost"/, 't/docs/shapes.t'],
+    ['docs/reference/queues-api.md', 'json', qr/"stepSeconds"/, 't/queues/stored_history.t'],
+    ['docs/reference/queues-api.md', 'json', qr{text/csv}, 't/replies/pull.t'],
 );
 
 my %before = ();

@@ -25,8 +25,8 @@ use NgxQueues::Process qw/children free_port slurp spurt/;
 use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
-my $ENQUEUE = 'docs/guides/enqueue.md';
-my $PROVIDERS = 'docs/guides/providers.md';
+my $ENQUEUE = 'docs/webhooks/receive.md';
+my $PROVIDERS = 'docs/webhooks/providers.md';
 
 sub new {
     my ($class) = @_;
@@ -118,7 +118,7 @@ sub follow_all {
     # job_features() runs the setup of the packages.
 
     $self->follow(grep { $_->{text} !~ /^npm /m } blocks('docs/quickstart.md'));
-    $self->after_quickstart(blocks('docs/guides/queen.md'));
+    $self->after_quickstart(blocks('docs/compatible/queen.md'));
     $self->$_ for qw/jobs readme pubsub webhooks enqueue stripe replies gates/;
 
     return;
@@ -220,7 +220,7 @@ sub readme {
        'inbox.conf accepts 1 MiB');
 
     my ($printed) = $self->{shell}->run(
-        $self->with_ports('python3 docs/guides/queues/print_request.py 3000'));
+        $self->with_ports('python3 docs/examples/queues/print_request.py 3000'));
 
     ok(index($printed->{out}, $event) > 0, 'and delivers it');
 
@@ -232,7 +232,7 @@ sub pubsub {
 
     # the first block runs quickstart.mjs and shows its output
 
-    my ($session, @steps) = blocks('docs/guides/pubsub.md');
+    my ($session, @steps) = blocks('docs/compatible/pubsub.md');
     my @commands = grep { !/^npm / } $session->{text} =~ /^\$ (.*\n)/mg;
 
     # tokens need the guide's own nginx block: t/docs/docs.t runs that step
@@ -247,12 +247,12 @@ sub pubsub {
 sub webhooks {
     my ($self) = @_;
 
-    my @blocks = blocks('docs/guides/webhooks.md');
+    my @blocks = blocks('docs/webhooks/send.md');
     my @printed = grep { $_->{text} =~ m{queues/(?:hooks|customer-7)/messages"} && $_->{text} !~ /endpoint/ } @blocks;
     my ($send) = grep { $_->{text} =~ /endpoint\.py/ } @blocks;
     my $run = $self->dir . '/run';
 
-    $self->configure(block('docs/guides/webhooks.md', qr/^queues_signature/));
+    $self->configure(block('docs/webhooks/send.md', qr/^queues_signature/));
 
     # A reader waits for the delivery before checking its status.
 
@@ -344,7 +344,7 @@ sub stripe {
 sub replies {
     my ($self) = @_;
 
-    my $page = 'docs/guides/replies.md';
+    my $page = 'docs/requests/replies.md';
 
     $self->configure(block($page, qr/queues_push_target renderer/));
 
@@ -372,7 +372,7 @@ sub without_sleeps {
 sub gates {
     my ($self) = @_;
 
-    my $page = 'docs/guides/gates.md';
+    my $page = 'docs/requests/gates.md';
 
     $self->configure(block('README.md', qr/\Aqueues_gate/));
     $self->after_quickstart(@{ (readme_parts())[-1] });

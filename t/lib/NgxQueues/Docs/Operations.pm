@@ -8,10 +8,10 @@ use warnings;
 
 my @elsewhere = (
     (map { ['docs/deploy.md', $_, qr/./, 't/deb/deploy.t'] } qw/sh nginx yaml/),
-    ['docs/install.md', 'sh', qr/./, 't/deb/packages.t'],
+    ['docs/install/install.md', 'sh', qr/./, 't/deb/packages.t'],
     ['docs/upgrading.md', 'sh', qr/^apt-get install/, 't/deb/packages.t'],
-    (map { ['docs/docker.md', $_, qr/./, 't/deb/image_compose.t'] } qw/sh yaml/),
-    ['docs/kubernetes.md', 'sh', qr/./, 't/deb/kubernetes.t'],
+    (map { ['docs/install/docker.md', $_, qr/./, 't/deb/image_compose.t'] } qw/sh yaml/),
+    ['docs/install/kubernetes.md', 'sh', qr/./, 't/deb/kubernetes.t'],
     (map { ["docs/examples/$_/README.md", 'sh', qr/./, 't/docs/examples.t'] }
          qw/several-nodes two-hosts systemd/),
     ['docs/security.md', 'sh', qr/head -n -1|worker(?:-new)?\.key/, 't/docs/examples.t'],
@@ -32,7 +32,7 @@ END
 
 my %server = (
     'docs/security.md' => { http => 'queues_jwt_key /etc/nginx/queues.jwt;' },
-    'docs/monitoring.md' => { locations => 'location = /metrics { queues_metrics; }' },
+    'docs/operate/monitoring.md' => { locations => 'location = /metrics { queues_metrics; }' },
 );
 
 sub rules { return { elsewhere => \@elsewhere, before => \%before, server => \%server } }

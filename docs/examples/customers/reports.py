@@ -1,0 +1,33 @@
+"""Stores the delivery reports of sender.py's endpoints in its table `attempts`.
+
+It needs the package ngx_queues, and the same environment as sender.py.
+"""
+
+import contextlib
+
+from ngx_queues import Job, Queue, Worker
+from sender import MAX_REPORTS, REPORTS, open_database
+
+
+def record(job: Job) -> None:
+    if "ezgh.report" not in job.attributes:
+        return  # not from nginx: a send cannot set this attribute
+    report = job.data
+    with contextlib.closing(open_database()) as database:
+        database.execute("BEGIN")  # so that a failed notification is retried
+        inserted = database.execute(  # a report can be received twice
+            "INSERT OR IGNORE INTO attempts VALUES (?, ?, ?, ?, ?, ?, ?)",
+            [report["deliveryId"], report["queue"], report["messageId"],
+             report["attributes"].get("eventId"), report["at"],
+             report.get("status"), report.get("error", {}).get("message")])
+        if inserted.rowcount and "pausedBy" in report:
+            for (name,) in database.execute(
+                    "SELECT DISTINCT name FROM endpoints WHERE queue = ?",
+                    [report["queue"]]):
+                print(name, "is paused", flush=True)  # notify the customer
+        database.commit()
+
+
+if __name__ == "__main__":
+    # A report has no job name, so it goes to the handler "default".
+    Worker(Queue(REPORTS, max_backlog=MAX_REPORTS), {"default": record}).run()
