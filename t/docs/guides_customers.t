@@ -200,7 +200,7 @@ sub add_moved {
 sub first_request {
     my ($name) = @_;
 
-    return wait_for { ($endpoint->requests("/$name"))[0] } 30;
+    return ($endpoint->wait(1, path => "/$name", seconds => 30))[0];
 }
 
 add_moved(kept => 'Standard Webhooks');
