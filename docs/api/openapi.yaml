@@ -1526,7 +1526,7 @@ components:
 
     FailureReason:
       type: string
-      description: '[Reports a failure](docs/jobs/retries.md). Its first 1,024 bytes appear in `lastFailure` and `ezgh.deadLetterReason`.'
+      description: '[Reports a failure](docs/jobs/http.md#write-a-worker). Its first 1,024 bytes appear in `lastFailure` and `ezgh.deadLetterReason`.'
 
     FailureStack:
       type: string
