@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 
+use List::Util qw/max min uniq/;
 use Test::More;
 
 use NgxQueues::Process 'slurp';
@@ -33,7 +34,22 @@ is_deeply([$summary =~ /([\d.]+) times/g],
           [map { (row($_))[0] } 'Ten concurrent senders', 'One sequential sender, concurrency 1'],
           'the Node.js package beside BullMQ');
 
-ok(index($benchmarks, "| $_ |") > 0, "the packages' results have the ratio $_")
-    for $page =~ /\d\.\d\d/g;
+my ($node, $python) = split /the Python package/, $benchmarks;
+
+# The lowest and highest value of a column, among the rows whose name matches.
+
+sub range {
+    my ($tables, $name, $column) = @_;
+    my @values = map { (split / \| /)[$column] } $tables =~ /^\| ([^|]*$name[^|]* \| \d.*) \|$/mg;
+
+    return uniq min(@values), max(@values);
+}
+
+is_deeply([$page =~ /\d\.\d\d/g], [
+    (row('Ten concurrent senders'))[0], range($node, 'batchSize', 1), range($python, '', 1),
+    range($node, 'bytes per waiting job', 3),
+    (map { range($node, $_, 1) } 'sequential', '100 per second', 'Handlers', 'idle'),
+    range($node, 'send to handler', 3), range($python, '', 3),
+], "the summary of the packages' results");
 
 done_testing;
