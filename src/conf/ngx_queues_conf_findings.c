@@ -176,7 +176,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "run \"CONFIG SET maxmemory SIZE\" with about half of the RAM, then "
         "\"CONFIG REWRITE\"" },
 
-    /* Redis uses 80% of maxmemory, or beside a cache, of the queues' share. */
+    /* At least 80% of the memory that the queues may use is taken. */
     [NGX_QUEUES_CHECK_MEMORY_HIGH] = {
         ngx_string("memory_high"), NGX_QUEUES_LEVEL_WARN,
         "a full Redis rejects the sends of all its projects",
@@ -405,7 +405,7 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "run \"SENTINEL SET NAME quorum N\" on each sentinel, with a majority "
         "of the sentinels as N" },
 
-    /* The finding names the checks that could not run. */
+    /* Some checks could not run. */
     [NGX_QUEUES_CHECK_NOT_CHECKED] = {
         ngx_string("not_checked"), NGX_QUEUES_LEVEL_UNKNOWN,
         "Redis did not provide the data for these checks",

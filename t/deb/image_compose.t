@@ -204,11 +204,9 @@ like(in_shell("curl -sS http://127.0.0.1:8000/webhooks -d 'an event'\n",
      qr/^an event/m, "the README's inbox delivers to an application in the shell");
 
 my ($save_secret, @try) = (commands('docs/webhooks/providers.md'))[0, 2, 3];
-my ($signature, $location) = split /\n\n/,
-    block('docs/webhooks/providers.md', qr/verify=payments/);
 
 in_shell($save_secret);
-configure("$signature\n" . inbox_conf() =~ s/location \/webhooks \{.*?\}/$location/sr);
+configure(slurp("$top/docs/examples/stripe.conf"));
 like(in_shell(@try), qr/^Stripe-Signature: t=.*invoice\.paid/ms,
      'the verified inbox, with its secret in run/');
 

@@ -69,7 +69,7 @@ const queuectl_command_t  queuectl_send_commands[] = {
       "must be UTF-8 and is stored byte for byte. Lines are sent in batches\n"
       "of 10. A batch is retried after a 429, a 5xx or a lost response. Its\n"
       "Idempotency-Key prevents duplicates within the queue's\n"
-      "deduplication window.\n\n"
+      "deduplication window, or for 5 minutes if it has none.\n\n"
       "--jsonl drops ezgh.* attributes, so use messages import to restore\n"
       "enqueued requests. It rejects a misspelled field such as deliver_at,\n"
       "and warns once about any other unknown field. A null field counts as\n"
