@@ -43,7 +43,7 @@ sub preprocessed {
     return slurp("$file.i") =~ s/"\s+"//gr;
 }
 
-# Macros write the rows of some tables of routes and errors.
+# Macros write the rows of some tables of routes, errors and metrics.
 
 sub source {
     my ($top) = @_;
@@ -52,7 +52,7 @@ sub source {
     find(sub { push @files, slurp($_) if /\.(?:[ch]|proto)\z/ }, "$top/src");
 
     return join '', @files, map { preprocessed($_) }
-                            grep { /^#define \w+_(?:route|code)\(/m } @files;
+                            grep { /^#define \w+_(?:route|code|family)\(/m } @files;
 }
 
 my @sources = map { source($_) } release_dir(), $NgxQueues::Process::top;
