@@ -26,6 +26,8 @@ function Context.reset()
     Context.fifo_waits = false  -- see fifo/fifo.lua
     Context.waiter = false      -- see queue/waiters.lua
     Context.receive_mark = ''   -- see queue/sqs_history.lua
+    Context.appended_to = false -- with appended_id: see queue/append.lua
+    Context.appended_id = false
 end
 
 
