@@ -5,9 +5,11 @@
 use strict;
 use warnings;
 
+use List::Util 'sum';
 use Test::More;
 
 use NgxQueues::Functions;
+use NgxQueues::Groups 'send_keyed';
 
 NgxQueues::Functions::start();
 create('jobs');
@@ -30,5 +32,20 @@ my $first = charge('rk');
 
 send_by('send_standard', 'njobs', 1, { job_keys => "rk\n" }, '"a"', '');
 is(charge('rk') - $first, 250, 'and the place of a replacement');
+
+# Hash tables are emptiest just above a power of two.
+
+my $fair = create('fair', fg => 1);
+
+for (1, 2) {
+    for my $send (1 .. 11) {
+        send_keyed($fair, 0, map { ['a1', "r$send-$_"] } 1 .. 100);
+    }
+
+    advance(60);
+}
+
+cmp_ok(sum(map { $r->call(qw/MEMORY USAGE/, key($_, $fair, 1), SAMPLES => 0) } qw/g jp/) / 1100,
+       '<=', charge('rk') - $first, 'which covers a place in a group');
 
 done_testing;
