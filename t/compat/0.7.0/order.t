@@ -21,7 +21,8 @@ my $password = temp_dir() . '/password';
 spurt($password, "sesame\n", oct 600);
 
 my $cluster = NgxQueues::RedisCluster->new(
-    clock => 1, config => [qw/--user queues on >sesame/, release_acl()]);
+    clock => 1, down_after => 86_400_000,
+    config => [qw/--user queues on >sesame/, release_acl()]);
 my @options = (workers => 2, redis => $cluster,
                http => "queues_redis_user queues; queues_redis_password_file $password;");
 my $old = NgxQueues::Server->new(@options, module => release_module());
