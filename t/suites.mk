@@ -2,7 +2,7 @@
 
 tests = $(wildcard $(patsubst %,t/%.t,$(1)))
 
-LAST_RELEASE := 0.6.0
+LAST_RELEASE := 0.7.0
 
 # The files of t/deb need root, and have their own targets.
 

@@ -316,6 +316,21 @@ server {
 }
 END
 
+$complete .= <<'END' if release_at_least('0.7.0');
+queues_queue acme/shop/kept priorities=on finished_retention=1h finished_bodies=on;
+queues_schedule urgent acme/shop/kept every=1h priority=7;
+
+server {
+    listen 127.0.0.1:8084;
+
+    location = /sqs { queues_sqs_api acme/shop max_delay=1d; }
+    location / {
+        queues_wait acme/shop/app event_streams=release;
+        proxy_pass http://127.0.0.1:3000;
+    }
+}
+END
+
 loads_in_http('a cluster', <<'END');
 queues_redis 127.0.0.1:7000 127.0.0.1:7001;
 queues_redis_mode cluster;

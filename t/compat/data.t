@@ -1099,6 +1099,96 @@ $since_0_6{'own-signature-and-reports'} = sub {
 
 %scenarios = (%scenarios, %since_0_6) if release_at_least('0.6.0');
 
+my %since_0_7;
+
+$since_0_7{stacks} = sub {
+    my $dead = queue();
+    my $queue = queue(redrivePolicy => { deadLetterQueueId => $dead->name, maxReceiveCount => 5 });
+    my @ids = $queue->send(qw/retrying dead/);
+    my @entries = map {
+        +{ receiptHandle => $_->{receiptHandle}, reason => 'declined', stack => "at $_->{body}\nat main" }
+    } $queue->drain;
+    my @paths = ($queue->path("/messages/$ids[0]"), $dead->path("/messages/$ids[1]"));
+
+    $entries[0]{visibilityTimeoutSeconds} = 3600;
+    expect($client->post("/v1/receipts/$_", { entries => [ shift @entries ] }), 200)
+        for qw/visibility dead-letter/;
+    view(@paths);
+
+    return sub {
+        is_deeply([map { $client->get($_)->{json}{stack} } @paths],
+                  ["at retrying\nat main", "at dead\nat main"], 'both jobs have their stacks');
+        unlike(encode_json(($dead->receive)[0]), qr/at main/, 'a receive omits the stack');
+    };
+};
+
+$since_0_7{'finished-bodies'} = sub {
+    my $queue = queue(finishedRetentionSeconds => 3600, finishedBodies => \1);
+    my @ids = $queue->send(qw/finished running/);
+    my ($finished, $running) = $queue->drain;
+
+    $queue->ack($finished);
+    view($queue->path, $queue->path('/messages?state=finished'));
+
+    return sub {
+        $queue->ack($running);
+        is_deeply([map { @{ $queue->get("/messages/$_")->{json} }{qw/state body/} } @ids],
+                  [qw/acknowledged finished acknowledged running/], 'both jobs keep their bodies');
+    };
+};
+
+$since_0_7{'idempotency-slots'} = sub {
+    my $queue = queue(deduplicationWindowSeconds => 3600);
+    my $send = sub {
+        my ($key) = @_;
+
+        return expect($client->post($queue->path('/messages?maxMessages=100'),
+            { messages => [ ({ body => $key }) x 12 ] },
+            headers => { 'Idempotency-Key' => $key, 'Idempotency-Slot' => 'slot' }), 201)
+            ->{messages}[-1]{messageId};
+    };
+    my $id = $send->('first');
+
+    return sub {
+        is($send->('first'), $id, "the slot's send is recognized");
+        $send->('second');
+        isnt($send->('first'), $id, 'until the slot is reused');
+        is($queue->counts, '36 0 0', 'the duplicate was not stored');
+    };
+};
+
+$since_0_7{'extra-run'} = sub {
+    my $queue = queue(priorities => \1, schedules => [
+        { name => 'a', cron => '0 9 29 2 *', body => 'run', overlap => 'skip', priority => 7 } ]);
+    my $run = sub { expect($queue->post('/schedules/a/run-now', {}), 201)->{messages}[0] };
+
+    $queue->send({ body => 'job', priority => 5 });
+    $run->();
+    view($queue->path, "$project/queues?view=schedules&pageSize=1&prefix=" . $queue->name);
+
+    return sub {
+        ok($run->()->{duplicate}, 'it skips the next run');
+        is(bodies($queue->drain), 'run job', 'and has its priority');
+    };
+};
+
+$since_0_7{'acknowledged-statuses'} = sub {
+    my $hook = $site->subscribe(queue => queue(),
+                                retryPolicy => { delaysSeconds => [3600], acknowledgeOn => [404] });
+
+    expect($hook->queue->post('/pause', {}), 200);
+    $hook->on({ status => 404 });
+    $hook->send('event');
+    view($hook->{at});
+
+    return sub {
+        $hook->queue->post('/resume', {});
+        ok($hook->done, 'a 404 acknowledges the event');
+    };
+};
+
+%scenarios = (%scenarios, %since_0_7) if release_at_least('0.7.0');
+
 sub run_scenarios {
     my ($round, $writer, $get_reader) = @_;
     my $declared = qr/^(?:inbox|verified|events|archive|render|jobs)$/;
@@ -1128,10 +1218,12 @@ sub run_scenarios {
             delete $_->{counts}{approximateBytes} for @pair;
         }
 
-        # Releases do not count the slots of groups, and show a record's duration as an attribute.
+        # Releases before 0.7.0 do not count the slots of groups, and show a record's duration as an attribute.
         # They lack no_workers, which appears if a round takes a minute.
         for my $view (grep { ref eq 'HASH' } @pair) {
             @$_ = grep { $_->{code} ne 'no_workers' } @$_ for $view->{problems} // ();
+            next if release_at_least('0.7.0');
+
             delete $view->{counts}{approximateBytes} if $view->{counts} && $view->{maxInFlightPerGroup};
             delete $_->{attributes}{'ezgh.runMilliseconds'}
                 for grep { $_->{finishedAt} } $view, $path =~ /state=finished/ ? @{ $view->{messages} } : ();

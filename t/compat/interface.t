@@ -254,6 +254,27 @@ queues delete attempts --yes
 END
 }
 
+if (release_at_least('0.7.0')) {
+    my $file = temp_dir() . '/schedules';
+
+    spurt($file, '[{"name": "leap-day", "cron": "0 9 29 2 *", "priority": 3}]');
+
+    push @script, split /\n(?! )/, <<"END";
+queues create named --priorities on --finished-retention 1d --finished-bodies on
+    --schedules-file $file
+send named 1042 --job-name welcome
+receive named --visibility-timeout 50m
+ack HANDLE
+messages search named 1042 --state finished
+queues run-schedule named leap-day
+queues workers named
+subscriptions create named --url https://hooks.example.com/named --paused --retry 1m
+    --acknowledge-on 404
+subscriptions update named --retry 2m
+queues delete named --yes
+END
+}
+
 sub run_script {
     my ($node, $version) = @_;
     my $queuectl = $site->queuectl($node, $version);
@@ -271,12 +292,14 @@ sub run_script {
 
 my $expected = run_script($release, 'release');
 my $volatile = qr/(?:^id|Ids?|_id|At|Time|andle|Secret|AgeSeconds|estMessage|Timestamp)$
-                  | ^(?:queue|subscription|pausedUntil|ezgh\.deadLetterSourceQueue)$/x;
+                  | ^(?:queue|subscription|pausedUntil|runMilliseconds|ezgh\.deadLetterSourceQueue)$/x;
 
-# The wording of a problem can change.
+# The wording of a problem can change, and counts are incomplete for only 1.5 seconds after a pause.
 
-delete $_->{message} for map { @{ $_->{problems} // [] } }
-                         map { @{ $expected->{$_} } } grep { /^gates / } @script;
+for my $gate (map { @{ $expected->{$_} } } grep { /^gates / } @script) {
+    delete $_->{message} for @{ $gate->{problems} // [] };
+    delete $gate->{counts}{incomplete} if $gate->{counts};
+}
 
 for my $pairing ([$current, 'release'], [$current, 'current'], [$release, 'current']) {
     is_deeply([differences($expected, run_script(@$pairing), $volatile)], [],

@@ -18,6 +18,7 @@ local $ENV{NGX_QUEUES_MODULE} = release_module();
 
 local $NgxQueues::Relay::UNSEEN = !release_at_least('0.7.0') && qr/"stack":|"attempted":false[^}]*"reason":/;
 
-subtest $_, \&run_file, $_ for @SCENARIO_FILES, qw{t/packages/options.t t/packages/polls.t};
+subtest $_, \&run_file, $_ for @SCENARIO_FILES, qw{t/packages/options.t t/packages/polls.t},
+    release_at_least('0.7.0') ? qw{t/packages/sends.t t/packages/deploys.t} : ();
 
 done_testing;

@@ -14,6 +14,7 @@ plan skip_all => 'the release has no packages' if !release_at_least('0.6.0');
 
 local $NgxQueues::Packages::TREE = release_dir();
 
-subtest $_, \&run_file, $_ for @SCENARIO_FILES;
+subtest $_, \&run_file, $_ for @SCENARIO_FILES,
+    release_at_least('0.7.0') ? map { "t/packages/$_.t" } qw/options polls sends deploys/ : ();
 
 done_testing;

@@ -43,7 +43,7 @@ our $PYTHON = $ENV{PACKAGE_PYTHON} // '/usr/bin/python3';
 our %PYTHON_ENV = (PYTHONPATH => "$top/src/clients/python", PYTHONDONTWRITEBYTECODE => '',
                    PYTHONPYCACHEPREFIX => "$top/build/pycache");
 
-# The scenarios that also pass with the packages of 0.6.0
+# The scenarios that also pass with the packages of 0.6.0. t/compat adds those of later releases.
 
 our @SCENARIO_FILES = map { "t/packages/$_.t" } qw/queue outcomes slots heartbeats reports/;
 
