@@ -10,7 +10,7 @@ use Test::More;
 
 use NgxQueues::Api 'expect';
 use NgxQueues::Queue;
-use NgxQueues::Schedules qw/stopped_clock set_schedules schedules/;
+use NgxQueues::Schedules qw/stopped_clock rfc3339 set_schedules schedules/;
 use NgxQueues::Server;
 
 my $clock = stopped_clock(1_901_149_199);
@@ -148,8 +148,10 @@ subtest 'an extra run' => sub {
                   [ @$first{qw/messageId seq/}, qw/b a/ ], 'is a job of the schedule');
         is($second->{duplicate} && $second->{messageId}, $job->{messageId}, 'which skips the next');
         $queue->ack($job);
+        $clock->advance(5);
         is_deeply([ $run->()->{messageId}, $next ], [ @{ schedules($queue)->[0] }{qw/lastMessageId nextRunAt/} ],
                   'it becomes the last run, and the next one stays');
+        is(schedules($queue)->[0]{lastRunAt}, rfc3339($queue->redis->call('TIME')->[0]), 'lastRunAt is its time');
     }
 };
 
