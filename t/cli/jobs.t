@@ -76,6 +76,8 @@ subtest 'schedules' => sub {
 
     like(outcome($update, encode_json(\@own)), qr/^0 /, 'the entries of a get can be set again');
     like(outcome($update, encode_json([@own, $declared])), qr/^2 .*schedules\[2\] is declared/, 'except that one');
+    like(outcome($update, '[{"name":"leap","cron":"@daily","partial":true}]'), qr/^2 .*get the queue/,
+         'or a partial one');
     like(outcome($update, $_), qr/^2 .*expected a JSON array/, "input '$_'") for '', ' ', 'null', '{}', '[{]';
     like(outcome($update, $_), qr/^2 .*schedules\[0\]/, "the server rejects $_")
         for '[1]', '[{"name":"a","cron":"x"}]', '[{"name":"a","everySeconds":9,"typo":1}]';

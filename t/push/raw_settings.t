@@ -122,6 +122,16 @@ __DATA__
 
 
 
+=== "partial" stands for an optional secret
+--- request eval
+[ "POST $::project/queues\n" . '{"name":"own-secret"}',
+  map { ::subscribe('own-secret', qq($::raw,"signature":{"name":"svix","partial":true$_})) } '', ',"secret":"a2V5"' ]
+--- error_code eval: [ 201, 400, 201 ]
+--- response_body_like eval
+[ 'own-secret', ::invalid('target.signature.secret', 'to keep it'), '"signature":\{"name":"svix","partial":true\}' ]
+
+
+
 === invalid report queues
 --- request eval
 [ map { ::subscribe('c', $::raw, qq("reportQueueId":$_)) } 1, '""', '"none"', '"ordered"', '"c"' ]

@@ -22,6 +22,7 @@ sub invalid {
         [qq{$named,"concurrency":"2"}, 'concurrency'], [qq{$named,"jobs":[]}, 'jobs'],
         [qq{$named,"state":"stopped","schedules":[]}, 'schedules'],
         [qq{$named,"schedules":[{"name":"a"}]}, 'schedules[0].cron'],
+        [qq{$named,"schedules":[{"name":"a","everySeconds":9,"partial":true}]}, 'schedules[0].partial'],
         [qq{$named,"state":"starting","schedules":[{"name":"a","everySeconds":9,"groupId":"g"}]},
          'schedules[0].groupId'];
 }

@@ -37,6 +37,7 @@ my @invalid = (
     [qq{$timed,"groupId":"\\n"}, 'groupId', 'printable'],
     [qq{$timed,"priority":3}, 'priority', 'priorities'],
     [qq{$timed,"priority":-1}, 'priority', 'from 0'],
+    [qq{$timed,"partial":true}, 'partial', 'get the queue'],
     [qq{$timed,"overlap":"no"}, 'overlap', 'skip'],
     [qq{$timed,"catchUpSeconds":9}, 'catchUpSeconds', '10 to 31536000'],
     [qq{$timed,"uri":"/"}, 'uri', 'Unknown'],
@@ -70,7 +71,7 @@ __DATA__
 === TEST 2: the defaults
 --- request eval
 "POST ${\::queues}\n" . '{"name":"q","maxMessageBytes":1024,"schedules":[{"name":"a",'
-. '"everySeconds":604800,"cron":null,"timeZone":"UTC","body":null,"attributes":{}}]}'
+. '"everySeconds":604800,"cron":null,"timeZone":"UTC","body":null,"attributes":{},"partial":false}]}'
 --- error_code: 201
 --- response_body_like: "cron":null,"everySeconds":604800,"timeZone":"UTC","declared":false,"body":"\{\}","overlap":"allow","nextRunAt"
 
@@ -111,4 +112,4 @@ __DATA__
 === TEST 7: view=schedules has only queues with schedules, and no bodies
 --- request eval
 "GET ${\::queues}?view=schedules"
---- response_body_like: ^\{"queues":\[\{"queueId":"[-\w]{36}","queue":"que_\w{12}","name":"full",[^{}]*"schedules":\[\{"name":"a",[^{}]*"declared":false,"nextRunAt":"[^"]+","lastRunAt":null\}\]\}\]
+--- response_body_like: ^\{"queues":\[\{"queueId":"[-\w]{36}","queue":"que_\w{12}","name":"full",[^{}]*"schedules":\[\{"name":"a",[^{}]*"declared":false,"partial":true,"nextRunAt":"[^"]+","lastRunAt":null\}\]\}\]

@@ -12,6 +12,7 @@
 typedef struct {
     ngx_queues_conf_signature_t  *signature;
     ngx_str_t                     secret;
+    ngx_uint_t                    is_partial;
 } ngx_queues_api_signature_t;
 
 
@@ -61,6 +62,12 @@ ngx_queues_api_read_signature_secret(ngx_queues_api_input_t *in, void *member)
     ngx_str_t  key = { 0, buf };
 
     if (ngx_queues_api_absent(in)) {
+        if (given->is_partial) {
+            return ngx_queues_api_reject(in, "is required with \"partial\", "
+                                         "because responses omit the secret; "
+                                         "to keep it, omit \"signature\"");
+        }
+
         return given->signature->is_secret_optional
                ? NGX_OK : ngx_queues_api_reject(in, "is required");
     }
@@ -103,6 +110,8 @@ ngx_queues_api_read_signature(ngx_queues_api_input_t *in, void *member)
         ngx_queues_api_field("name", ngx_queues_api_read_signature_name,
                              ngx_queues_api_signature_t, signature,
                              .flags = NGX_QUEUES_API_ALWAYS),
+        ngx_queues_api_field("partial", ngx_queues_api_read_bool,
+                             ngx_queues_api_signature_t, is_partial),
         ngx_queues_api_field("secret", ngx_queues_api_read_signature_secret,
                              ngx_queues_api_signature_t, secret,
                              .flags = NGX_QUEUES_API_ALWAYS),
@@ -271,10 +280,13 @@ ngx_queues_api_raw_settings_check(ngx_queues_api_t *api,
 
 
 void
-ngx_queues_api_raw_settings_write(ngx_queues_json_t *out,
+ngx_queues_api_raw_settings_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     ngx_queues_store_target_t *target)
 {
-    ngx_str_t  name, attribute, rest = target->attribute_headers;
+    ngx_str_t rest = target->attribute_headers;
+
+    ngx_str_t                     name, attribute;
+    ngx_queues_conf_signature_t  *signature;
 
     if (rest.len) {
         ngx_queues_json_object(out, "attributeHeaders");
@@ -292,6 +304,18 @@ ngx_queues_api_raw_settings_write(ngx_queues_json_t *out,
 
         ngx_queues_json_object(out, "signature");
         ngx_queues_json_string(out, "name", &name);
+
+        /* an update with only this name would succeed, and drop the secret */
+
+        signature = ngx_queues_conf_signature(api->qmcf->push.signing.sending,
+                                              &name);
+
+        if (target->signature.len > name.len
+            && (signature == NULL || signature->is_secret_optional))
+        {
+            ngx_queues_json_bool(out, "partial", 1);
+        }
+
         ngx_queues_json_end_object(out);
     }
 }

@@ -430,7 +430,7 @@ ngx_queues_api_target_update(ngx_queues_api_t *api,
 
 
 static void
-ngx_queues_api_target_write(ngx_queues_json_t *out,
+ngx_queues_api_target_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     ngx_queues_store_target_t *target)
 {
     ngx_str_t  name, names;
@@ -464,7 +464,7 @@ ngx_queues_api_target_write(ngx_queues_json_t *out,
         ngx_queues_json_end_array(out);
     }
 
-    ngx_queues_api_raw_settings_write(out, target);
+    ngx_queues_api_raw_settings_write(api, out, target);
     ngx_queues_json_end_object(out);
 }
 
@@ -479,7 +479,7 @@ ngx_queues_api_subscription_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     ngx_queues_json_format(out, "subscription", "qsb_%V", &s->id);
     ngx_queues_json_string(out, "queueId", &s->queue_uuid);
     ngx_queues_json_format(out, "queue", "que_%V", &s->queue);
-    ngx_queues_api_target_write(out, &s->target);
+    ngx_queues_api_target_write(api, out, &s->target);
 
     /* not in "target", which a client may send back in an update */
 

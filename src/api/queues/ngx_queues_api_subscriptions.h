@@ -136,8 +136,8 @@ ngx_int_t ngx_queues_api_raw_settings_check(ngx_queues_api_t *api,
     ngx_queues_store_target_t *given, ngx_queues_store_target_t *current);
 
 /* Writes "attributeHeaders" and "signature", if the target has them. */
-void ngx_queues_api_raw_settings_write(ngx_queues_json_t *out,
-    ngx_queues_store_target_t *target);
+void ngx_queues_api_raw_settings_write(ngx_queues_api_t *api,
+    ngx_queues_json_t *out, ngx_queues_store_target_t *target);
 
 /* Writes "retryPolicy" and "rateLimit", if the subscription has them. */
 void ngx_queues_api_policies_write(ngx_queues_json_t *out,
