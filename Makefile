@@ -142,9 +142,9 @@ help:
 	@echo 'V=1 prints the commands.'
 
 
-# The module. build/inputs changes when the set of files, config or nginx
-# does, and only then is configure run again; nginx's own makefile knows what
-# to compile. Several makes may run at a time, hence the temporary name.
+# The module. build/inputs changes when the set of files, their directory, config
+# or nginx does, and only then is configure run again; nginx's own makefile knows
+# what to compile. Several makes may run at a time, hence the temporary name.
 
 install-build:
 	@$(MISSING) build
@@ -158,6 +158,7 @@ $(BUILD)/inputs: install-build FORCE
 	   dpkg-query -W nginx-dev libhiredis-dev libssl-dev \
 	       libprotobuf-c-dev protobuf-c-compiler libzstd-dev 2>/dev/null; \
 	   cksum $(NGINX_DEV)/src/core/nginx.h; \
+	   echo '$(CURDIR) $(BUILD)'; \
 	   echo '$(CC) $(CC_OPT) $(LD_OPT)'; \
 	   echo '$(SANITIZE_CC_OPT) $(SANITIZE_LD_OPT)'; } > $$new; \
 	 if cmp -s $$new $@; then rm $$new; else mv $$new $@; fi

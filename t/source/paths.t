@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
 # make stops before any recipe if the shell would split or expand a path.
+# A checkout that has moved is configured again.
 
 use strict;
 use warnings;
@@ -9,7 +10,7 @@ use File::Copy 'copy';
 use File::Path 'make_path';
 use Test::More;
 
-use NgxQueues::Process 'temp_dir';
+use NgxQueues::Process qw/slurp spurt temp_dir/;
 
 my $home = temp_dir();
 
@@ -66,5 +67,26 @@ my $unusual = checkout('queues-1.0+git~1,@ü');
 
 is(make($unusual, 'clean'), 'ok', 'other characters are accepted');
 ok(!-e "$unusual/build" && -e "$unusual/Makefile", 'and only build/ is removed');
+
+# Like nginx's configure, this one writes the module's path into the makefile.
+
+make_path("$home/nginx");
+spurt("$home/nginx/configure", 'objs=${*: -1}; mkdir "${objs#*=}"; echo $$ "$@" >"${objs#*=}/Makefile"');
+
+sub configured {
+    my ($dir) = @_;
+    my $makefile = "$dir/build/objs/Makefile";
+    my $result = make($dir, $makefile, 'MISSING=:', "NGINX_DEV=$home/nginx");
+
+    return $result eq 'ok' ? slurp($makefile) : die $result;
+}
+
+my $first = configured($original);
+
+is(configured($original), $first, 'a checkout is configured once');
+system('cp', '-a', $original, "$home/copied") == 0 or die "cp: $?\n";
+rename $original, "$home/renamed" or die "rename: $!\n";
+like(configured("$home/$_"), qr{--add-dynamic-module=\Q$home/$_\E }, "a $_ checkout builds its own source")
+    for qw/copied renamed/;
 
 done_testing;
