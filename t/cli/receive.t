@@ -46,6 +46,28 @@ is($r->{out} =~ s/  +/ /gr, "RESULT HANDLE\nreceipt_handle_stale $handle\n"
 is(($c->run('ack', 'nonsense', '--json'))->{out},
    qq({"error":"receipt_handle_invalid"}\n), 'as JSON');
 
+subtest 'after the word "queues"' => sub {
+    $c->ok(qw/queues create receive/);
+    is($c->ok(qw/queues get receive --json/)->{json}[0]{name}, 'receive', 'a queue can be named like a command');
+    $c->ok(qw/queues send receive hello/);
+
+    my @handles = handles($c->ok(qw/queues receive receive --max 10 --wait 20 --visibility-timeout 600 --json/));
+
+    $c->ok(qw/queues change-visibility/, @handles, qw/--visibility-timeout 120/);
+    like($c->ok(qw/queues ack/, @handles)->{out}, qr/^ok /m, 'a message is received and acknowledged');
+
+    for my $command (qw/drain peek dead-letter tail subscriptions/, 'subscriptions create', 'messages redrive') {
+        my @words = (split(' ', $command), '--help');
+
+        is($c->ok('queues', @words)->{out}, $c->ok(@words)->{out}, "$command is the same command");
+    }
+
+    like($c->run(qw/queues recieve/)->{err}, qr/Did you mean "receive"/, 'a misspelled one is suggested');
+    like($c->run(qw/queues receive/)->{err}, qr/See: queuectl receive --help/, 'errors keep one spelling');
+    like($c->run(split ' ')->{err}, qr/unknown command "$_"/, "$_ is unknown")
+        for 'queues doctor', 'queues topics', 'queues queues', 'topics receive';
+};
+
 # none, and a wait that is longer than the API's
 
 $r = $c->ok(qw/receive q --wait 0/);
