@@ -13,6 +13,7 @@ use NgxQueues::Cli;
 use NgxQueues::Client;
 use NgxQueues::Docs 'blocks';
 use NgxQueues::Frameworks;
+use NgxQueues::Launcher qw/launch share_oidc_key/;
 use NgxQueues::Process qw/spawn reap gone stop free_port slurp temp_dir/;
 use NgxQueues::Wait;
 
@@ -23,16 +24,11 @@ my $commands = 0;
 
 delete @ENV{ grep { /^(?:AWS|CELERY)_|_proxy$/i } keys %ENV };
 symlink "$top/docs", "$dir/docs" or die "symlink: $!\n";
+share_oidc_key("$dir/run");
 
-my $run = spawn({ out => "$dir/out", death => 'TERM', env => {
-    PORT => $port, SQS_PORT => free_port(), GRPC_PORT => free_port(),
-    RUN_DIR => "$dir/run", REDIS => 'standalone', LISTEN => '127.0.0.1',
-    NGINX_BINARY => $ENV{TEST_NGINX_BINARY} || '/usr/sbin/nginx',
-    MODULE => $ENV{NGX_QUEUES_MODULE} // '',
-} }, "$top/src/tools/run");
+my ($run, $printed) = launch(PORT => $port, RUN_DIR => "$dir/run");
 
-wait_for { slurp("$dir/out") =~ /sqs\.env/ || gone($run) } 30;
-like(slurp("$dir/out"), qr{AWS_ENDPOINT_URL_SQS=http://127\.0\.0\.1:\d+$}m,
+like($printed, qr{AWS_ENDPOINT_URL_SQS=http://127\.0\.0\.1:\d+$}m,
      'the endpoint is printed') or die "make run failed\n";
 
 my ($setup, @steps) = grep { $_->{kind} =~ /^(?:sh|text)$/ } blocks('docs/compatible/sqs.md');

@@ -17,6 +17,7 @@ use NgxQueues::Client;
 use NgxQueues::Docs ();
 use NgxQueues::Docs::Guides;
 use NgxQueues::Enqueue 'queue';
+use NgxQueues::Launcher 'share_oidc_key';
 use NgxQueues::Process qw/spawn reap gone stop slurp spurt
                           sanitizer_env sanitizer_reports/;
 use NgxQueues::Queue;
@@ -30,6 +31,7 @@ my ($start) = grep { $_->{kind} eq 'sh' } NgxQueues::Docs::blocks('README.md');
 
 system('cp', '-r', "$top/docs", $dir) == 0 or die "cp: $?";
 symlink "$top/src", "$dir/src" or die "symlink: $!\n";
+share_oidc_key("$dir/run");
 
 like($start->{text}, qr/\Amake run\b/, 'the README starts with make run');
 

@@ -11,6 +11,7 @@ use List::Util 'uniq';
 use Test::More;
 
 use NgxQueues::Client;
+use NgxQueues::Launcher 'share_oidc_key';
 use NgxQueues::Process qw/spawn reap gone stop free_port slurp spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::Redis;
@@ -22,6 +23,7 @@ my $redis_port = free_port(18);
 my %servers = (cluster => 9, sentinel => 6);
 my $packed = 'before' x 200;
 
+share_oidc_key($dir);
 mkdir "$dir/http.d" or die "mkdir: $!\n";
 spurt("$dir/http.d/backlog.conf", "queues_backlog o/p1 disk after=0;\n");
 
