@@ -61,6 +61,11 @@ $app->release('page', always => 1);
 is(($site->wait_all([$request], 60))[0]{body}, 'a page', "and gets the application's response");
 is(($app->wait(1, path => $_))[0]{headers}{host}, '127.0.0.1', "$_ has the client's host") for qw{/webhooks /page};
 
+# Older versions of nginx send this header by default, so only the text shows it.
+
+like(block('README.md', qr/^queues_signature/), qr/^    proxy_set_header Connection close;/m,
+     'no idle connection occupies the application');
+
 $app->on('/events', { hold_body => 'events', headers => [ 'Content-Type' => 'text/event-stream' ], body => "\n" });
 $app->on('/webhooks', { hold => 'webhooks' });
 
@@ -117,11 +122,16 @@ my ($version) = slurp("$top/src/base/ngx_queues_base_version.h") =~ /"(.+)"/;
 
 like(slurp("$top/README.md"), qr/This is version \Q$version\E\./, 'the version is current');
 
+like(slurp("$top/README.md"), qr/\Q$_/i, "a search finds \"$_\"")
+    for 'pull consumer', 'push subscription', qw/visibility Queen subrequest --add-module Test::Nginx/;
+like(slurp("$top/docs/README.md"), qr/$_/, "the index has \"$_\"") for 'pull consumer', 'push subscription';
+
 # A reader keeps the servers of all these pages in run/http.d.
 
 my %seen;
 my @ports = map { slurp("$top/$_") =~ /^ *listen +127\.0\.0\.1:(\d+)/mg }
-    'docs/examples/inbox.conf', grep { m{^(?:README|docs/(?:jobs|webhooks|requests|compatible)/)} } pages();
+    'docs/examples/inbox.conf', 'docs/examples/queen.conf',
+    grep { m{^(?:README|docs/(?:jobs|webhooks|requests|compatible)/)} } pages();
 
 cmp_ok(scalar @ports, '>', 5, 'the examples have servers');
 is(join(' ', grep { $seen{$_}++ } @ports), '', 'each on its own port');
