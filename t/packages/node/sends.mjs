@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict"
 import { randomUUID } from "node:crypto"
-import { subscribe } from "node:diagnostics_channel"
+import { subscribe, unsubscribe } from "node:diagnostics_channel"
 import { it } from "node:test"
 import { setImmediate, setTimeout as sleep } from "node:timers/promises"
 import { Queue, QueuesError, loadCopy, newQueue, require, startProxy, times, until } from "./helpers.mjs"
@@ -44,6 +44,27 @@ it("5,000 concurrent sends, and gets and cancels, take 32 connections", async ()
   assert.deepEqual(jobs.map(({ data }) => data), times(100, (index) => index * 49))
   await Promise.all(jobs.map(({ messageId }, index) => queue.cancel(index % 2 ? messageId : { key: messageId })))
   assert.equal(sockets, 32)
+})
+
+it("one queue's burst holds up no call to another", async () => {
+  const [busy, other] = [newQueue(), newQueue()]
+  const [{ messageId }] = await Promise.all([busy.send("a"), other.configure()])
+  for (const callBusy of [() => busy.send("a", "x".repeat(5000)), () => busy.get(messageId)]) {
+    const paths = []
+    const record = ({ request }) => paths.push(request.path)
+    subscribe("http.client.request.start", record)
+    await Promise.all([...times(100, callBusy), other.send("a"), other.get(messageId), other.cancel({ key: "k" })])
+    unsubscribe("http.client.request.start", record)
+    assert.deepEqual(paths.flatMap((path, index) => path.includes(other.name) ? [index] : []), [33, 35, 37])
+  }
+})
+
+it("queues take turns, and each keeps its order", async () => {
+  const limiter = limiterOf("turns")
+  const started = []
+  await Promise.all([...times(32, () => "a0"), "a1", "a2", "a3", "a4", "b1", "b2", "c1"]
+    .map((name) => limiter.run(async () => started.push(name), undefined, name[0])))
+  assert.deepEqual(started.slice(32), ["a1", "b1", "c1", "a2", "b2", "a3", "a4"])
 })
 
 it("ten senders that each await their send share a request", async () => {

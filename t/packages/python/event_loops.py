@@ -4,11 +4,13 @@ import asyncio
 import contextlib
 import contextvars
 import signal
+import threading
 import unittest
+import uuid
 from unittest import mock
 
 from helpers import WithQueue, main
-from ngx_queues import JobError, Queue, QueuesError, current_job
+from ngx_queues import JobError, Queue, QueuesError, _threads, current_job
 
 tenant = contextvars.ContextVar("tenant")
 background = set()
@@ -173,6 +175,48 @@ class InALoop(WithQueue, unittest.IsolatedAsyncioTestCase):
         id = (await self.queue.asend("job"))["message_id"]
         with self.assertRaisesRegex(JobError, "still visible"):
             await self.queue.aresult(id, timeout_seconds=0)
+
+    async def order_of_calls(self, pool_name, call):
+        """Starts calls to three queues while the only thread is busy."""
+        def request(queue, *args, **kwargs):
+            order.append(queue.name)
+            may_respond.wait()
+            raise QueuesError("", 403)
+
+        def start(name):
+            return asyncio.create_task(call(Queue(name), str(uuid.uuid4())))
+
+        order, may_respond = [], threading.Event()
+        with (mock.patch.object(_threads, pool_name, _threads.Pool(1)),
+              mock.patch.object(Queue, "_request", request)):
+            first = start("a")
+            await until(lambda: order)
+            cancelled, *waiting = map(start, "xaaaabbc")
+            await asyncio.sleep(0)
+            cancelled.cancel()
+            await asyncio.wait([cancelled])
+            may_respond.set()
+            for task in first, *waiting:
+                with self.assertRaises(QueuesError):
+                    await task
+        return "".join(order[1:])
+
+    async def test_queues_take_turns_to_send(self):
+        self.assertEqual(await self.order_of_calls("SENDS", Queue.asend),
+                         "abcabaa")
+
+    async def test_queues_take_turns_to_wait_for_results(self):
+        self.assertEqual(await self.order_of_calls("RESULTS", Queue.aresult),
+                         "abcabaa")
+
+    async def test_a_send_that_got_no_thread_is_not_stored_later(self):
+        with mock.patch.object(_threads, "SENDS", _threads.Pool(1)):
+            with (mock.patch("threading.Thread.start",
+                             side_effect=RuntimeError),
+                  self.assertRaises(RuntimeError)):
+                await self.queue.asend("job")
+            await self.queue.asend("job")
+        self.assertEqual(self.queue.request("GET")["counts"]["visible"], 1)
 
     async def test_aresult_outlasts_an_outage(self):
         done = {"state": "acknowledged", "finished_at": "", "result": 7}

@@ -2,30 +2,79 @@
 
 import contextvars
 import os
+import threading
+from collections import OrderedDict, deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, TypeVar
 
 if TYPE_CHECKING:
-    from concurrent.futures import ThreadPoolExecutor
+    from concurrent.futures import Future
 
 T = TypeVar("T")
+Call = Callable[[], None]
+
+
+class FairExecutor:
+    """Queues take turns for the threads. Each queue's calls start in order."""
+
+    def __init__(self, threads: int):
+        from concurrent.futures import ThreadPoolExecutor
+
+        self._executor = ThreadPoolExecutor(threads, "ngx_queues")
+        # New calls bypass the lock, which would slow the event loop in a burst.
+        self._new: deque[tuple[str, Call]] = deque()
+        self._lock = threading.Lock()
+        self._waiting: OrderedDict[str, deque[Call]] = OrderedDict()
+
+    def submit(self, queue: str, function: Callable[[], T]) -> "Future[T]":
+        from concurrent.futures import Future
+
+        def call() -> None:
+            if future.set_running_or_notify_cancel():
+                try:
+                    future.set_result(function())
+                except BaseException as error:
+                    future.set_exception(error)
+
+        future: Future[T] = Future()
+        self._new.append((queue, call))
+        try:
+            self._executor.submit(self._run_waiting)
+        except RuntimeError:  # out of threads, or the interpreter is exiting
+            if future.cancel():
+                raise
+        return future
+
+    def _run_waiting(self) -> None:
+        while call := self._next_call():
+            call()
+
+    def _next_call(self) -> "Call | None":
+        with self._lock:
+            while self._new:
+                queue, call = self._new.popleft()
+                self._waiting.setdefault(queue, deque()).append(call)
+            if not self._waiting:
+                return None
+            queue, calls = self._waiting.popitem(last=False)
+            if len(calls) > 1:
+                self._waiting[queue] = calls
+            return calls.popleft()
 
 
 class Pool:
     def __init__(self, threads: int):
         self._threads = threads
-        self._by_process: dict[int, "ThreadPoolExecutor"] = {}
+        self._by_process: dict[int, FairExecutor] = {}
 
-    async def run(self, function: Callable[[], T]) -> T:
+    async def run(self, queue: str, function: Callable[[], T]) -> T:
         import asyncio  # slow to import, and most applications do not need it
-        from concurrent.futures import ThreadPoolExecutor
 
         if (pid := os.getpid()) not in self._by_process:
-            self._by_process.setdefault(
-                pid, ThreadPoolExecutor(self._threads, "ngx_queues"))
+            self._by_process.setdefault(pid, FairExecutor(self._threads))
         context = contextvars.copy_context()
-        return await asyncio.get_running_loop().run_in_executor(
-            self._by_process[pid], lambda: context.run(function))
+        return await asyncio.wrap_future(self._by_process[pid].submit(
+            queue, lambda: context.run(function)))
 
 
 SENDS = Pool(32)
