@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
 # The files of "make clients", a folder and a git URL install and run a job outside the checkout.
+# So does a bundle of the Node.js package.
 
 use strict;
 use warnings;
@@ -42,6 +43,34 @@ npm install ./clients/ngx-queues-$version.tgz
 ls node_modules/ngx-queues/{LICENSE,index.d.ts}
 node job.cjs
 END
+
+spurt("$dir/failing.mjs", <<'END');
+import { Queue, Worker } from "ngx-queues"
+const queue = new Queue("bundled")
+function charge() { throw new Error("declined") }
+async function main() {
+  const { messageId } = await queue.send("charge")
+  const worker = new Worker(queue, { charge: { run: charge, delaysSeconds: [600] } })
+  worker.run()
+  while ((await queue.get(messageId)).state !== "retrying");
+  await worker.stop()
+  console.log("stored", JSON.stringify(await queue.get(messageId)))
+}
+main()
+END
+
+my ($banner) = slurp("$top/docs/jobs/node.md") =~ /`(--banner:.*?)`/;
+my %options = (cjs => '--format=cjs', mjs => "--format=esm $banner");
+
+for my $extension (sort keys %options) {
+    my $bundle = temp_dir() . "/bundle.$extension";
+
+    like(script_ok("esbuild's bundle.$extension runs", $dir, <<"END"),
+esbuild failing.mjs --bundle --platform=node $options{$extension} --outfile=$bundle
+node $bundle
+END
+         qr/^stored .*"at charge \(\Q$bundle\E:\d+\)/m, 'and reports a stack');
+}
 
 # A new repository also has the changes that are not committed here.
 
