@@ -11,6 +11,7 @@ use Test::More;
 
 use NgxQueues::KeyLoss 'snapshot';
 use NgxQueues::Queen;
+use NgxQueues::RedisMemory 'collect_garbage';
 use NgxQueues::Wait;
 
 my $MIB = 1024 * 1024;
@@ -59,15 +60,6 @@ sub lease {
     return @all;
 }
 
-# Newer servers count Lua's garbage in used_memory.
-
-$redis->call(qw(FUNCTION LOAD), "#!lua name=test\n" . <<'END');
-redis.register_function{ function_name = 'collect', flags = { 'no-writes' },
-                         callback = function() collectgarbage() end }
-END
-
-sub collect_garbage { return $redis->call(qw(FCALL collect 0)) }
-
 sub rejected {
     my ($route, $body, $expected, $name) = @_;
     my $before = snapshot($redis, '*:l[nhckK]*');
@@ -75,7 +67,7 @@ sub rejected {
 
     like("$response->{status} $response->{body}", $expected, $name);
     ok(eq_hash(snapshot($redis, '*:l[nhckK]*'), $before), 'nothing changed');
-    collect_garbage();
+    collect_garbage($redis);
 
     return;
 }
@@ -88,7 +80,7 @@ sub leave_free {
     wait_for { $redis->call(qw(CLIENT LIST)) !~ /tot-mem=\d{7}/ } 30
         or die "Redis keeps a large client buffer\n";
 
-    collect_garbage();
+    collect_garbage($redis);
 
     my ($used) = $redis->call(qw(INFO memory)) =~ /used_memory:(\d+)/;
 

@@ -13,6 +13,7 @@ use NgxQueues::Endpoint;
 use NgxQueues::Enqueue qw/project app_target subscription/;
 use NgxQueues::Findings qw/findings problems/;
 use NgxQueues::Loss;
+use NgxQueues::RedisMemory 'used_memory';
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -56,6 +57,19 @@ sub fill_cache {
     return;
 }
 
+# Adds keys without an expiry, up to that share of maxmemory. The memory that Redis
+# itself takes depends on its version.
+
+sub fill_permanently {
+    my ($share) = @_;
+
+    my $count = ($share * 24 * $MB - used_memory($admin)) / 32_768;
+
+    $admin->call(SET => "permanent:$_", 'x' x 30_000) eq 'OK' or die "Redis is full\n" for 1 .. $count;
+
+    return;
+}
+
 sub webhook {
     return $client->post("/webhooks?id=$_[0]", $_[0], headers => { Prefer => 'respond-async' });
 }
@@ -69,7 +83,7 @@ $app->on('*', { echo => 1 });
 subscription($client, 'inbox');
 
 subtest 'before any eviction, a flood leaves the reserve' => sub {
-    $admin->call(SET => "permanent:$_", 'x' x 32_000) for 1 .. 570;
+    fill_permanently(0.85);
     $admin->call(SET => "session:$_", 'x', EX => 3600) for 1 .. 500;
     is(scalar findings($server, 'memory_high'), 1, 'small sessions hide no warning');
 
@@ -143,9 +157,8 @@ subtest 'limits that are too high, or missing' => sub {
 };
 
 subtest 'data that Redis cannot evict' => sub {
-    $admin->call(UNLINK => @{ $admin->call(KEYS => 'cache:*') });
-    wait_for { $admin->call(SET => 'permanent:' . ++$serial, 'x' x 30_000) eq 'OK' }
-        for 1 .. 600;
+    $admin->call(DEL => @{ $admin->call(KEYS => 'cache:*') });
+    fill_permanently(0.9);
     is(scalar findings($server, 'memory_high'), 1, 'is not taken for a cache');
 };
 

@@ -10,6 +10,7 @@ use JSON::PP 'encode_json';
 use Test::More;
 
 use NgxQueues::Queue;
+use NgxQueues::RedisMemory qw/used_memory has_compact_entries understates_streams/;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 
@@ -26,18 +27,17 @@ END
 
 my $client = $server->client(timeout => 60);
 my $other = NgxQueues::Queue->new($server, project => 'other/p');
+my $admin = $redis->client;
 my $serial = 0;
 
-sub used_memory {
-    my %info = $redis->command('INFO', 'memory') =~ /^(\w+):(\d+)\r?$/mg;
-
-    return $info{used_memory} - $info{mem_clients_normal};
-}
+# The lowest and highest share of the limit, as in docs/operate/memory.md
+my $large_range = [0.75, understates_streams($admin) ? 1.3 : 1.2];
+my $tiny_range = [has_compact_entries($admin) ? 0.5 : 0.75, 1.2];
 
 sub flood {
-    my ($name, $path, $body) = @_;
+    my ($name, $range, $path, $body) = @_;
 
-    my ($before, $rejections, %statuses) = (used_memory(), 0);
+    my ($before, $rejections, %statuses) = (used_memory($admin), 0);
     my @open = map { $client->start(POST => $path, $body->()) } 1 .. 32;
     my $sent = 0;
 
@@ -52,7 +52,7 @@ sub flood {
         @open = ((grep { $_ != $done } @open),
                  $client->start(POST => $path, $body->()));
 
-        last if $sent % 100 == 0 && used_memory() - $before > 2 * $limit;
+        last if $sent % 100 == 0 && used_memory($admin) - $before > 2 * $limit;
     }
 
     $client->wait_all(\@open, 60);
@@ -60,11 +60,11 @@ sub flood {
     # This frees the connections' buffers, which are not the project's.
     $server->reload(drained => 20);
 
-    my $share = sprintf '%.2f', (used_memory() - $before) / $limit;
+    my $share = sprintf '%.2f', (used_memory($admin) - $before) / $limit;
 
     is(join(' ', sort keys %statuses), '201 429', "$name: statuses");
 
-    return ok($share >= 0.75 && $share <= 1.2, "$name: $share times the limit");
+    return ok($share >= $range->[0] && $share <= $range->[1], "$name: $share times the limit");
 }
 
 sub path {
@@ -88,10 +88,10 @@ my $large = encode_json({ messages => [{ body => 'x' x 200_000 }] });
 # The buffers of the first connection held the function library.
 $server->reload(drained => 20);
 
-flood('200 kB messages', path('large'), sub { $large });
-flood('tiny FIFO messages', path('fifo', kind => 'fifo'), items(
+flood('200 kB messages', $large_range, path('large'), sub { $large });
+flood('tiny FIFO messages', $tiny_range, path('fifo', kind => 'fifo'), items(
       messages => 10, '{"body":"x","groupId":"#","deduplicationId":"#"}'));
-flood('tiny partitions', '/api/v1/push', items(
+flood('tiny partitions', $tiny_range, '/api/v1/push', items(
       items => 20, '{"queue":"log","partition":"#","payload":1}'));
 
 $client->post('/traced/api/v1/push',
@@ -99,7 +99,7 @@ $client->post('/traced/api/v1/push',
 
 my $traced = $client->get('/traced/api/v1/pop/queue/log')->{json}{messages}[0];
 
-flood('traces', '/traced/api/v1/traces', sub {
+flood('traces', $tiny_range, '/traced/api/v1/traces', sub {
     return { partitionId => $traced->{partitionId}, transactionId => ++$serial . '',
              data => {}, traceNames => [map { "name$_" } 1 .. 100] };
 });

@@ -10,12 +10,14 @@ use Test::More;
 
 use NgxQueues::Functions;
 use NgxQueues::Groups qw/receive_from settle report_failure records_of/;
+use NgxQueues::RedisMemory 'used_memory';
 
 NgxQueues::Functions::start();
 
 my $LIMIT = 1 << 20;
 
-sub total { return $r->call('HGET', "$root:fb", 'total') // 0 }
+sub total_of { my (@roots) = @_; return sum0(map { $r->call('HGET', "$_:fb", 'total') // 0 } @roots) }
+sub total { return total_of($root) }
 sub record_keys { return scalar @{ $r->call('KEYS', "$root:f[hxbo]*") } }
 
 sub problems_of { return join ' ', map { $_->{code} } @{ count_of($_[0])->{problems} } }
@@ -54,6 +56,21 @@ sub reply_to {
     my ($queue, $body, @jobs) = @_;
 
     return f('reply_ack', map { ($queue, 1, @$_{qw/token id/}, "200\r\n\r\n$body") } @jobs);
+}
+
+# Sets maxmemory so that Redis uses that share of it, and returns it.
+
+sub fill_to {
+    my ($share) = @_;
+
+    $r->call(SETRANGE => 'filler', 20 << 20, 'x');
+
+    my $maxmemory = int(used_memory($r) / $share);
+
+    $r->call(qw/CONFIG SET maxmemory/, $maxmemory);
+    advance(1);
+
+    return $maxmemory;
 }
 
 sub commands_per_ack {
@@ -203,14 +220,8 @@ subtest 'above 90% of maxmemory' => sub {
         reply_to($other, 'x' x 13_000, start_jobs($other, 10));
     }
 
-    $r->call(SETRANGE => 'filler', 20 << 20, 'x');
-
-    my $maxmemory = int(($r->call(qw/INFO memory/) =~ /used_memory:(\d+)/)[0] / 0.93);
-
-    $r->call(qw/CONFIG SET maxmemory/, $maxmemory);
-    advance(1);
-
-    my $share = sub { sum0(map { $r->call('HGET', "$_:fb", 'total') // 0 } $root, @others) / $maxmemory };
+    my $maxmemory = fill_to(0.93);
+    my $share = sub { total_of($root, @others) / $maxmemory };
 
     reply_to($queue, 'ok', $_) for @jobs;
     is(scalar records_of($queue), 10, 'ten small results are kept beside busy projects');
@@ -226,6 +237,35 @@ subtest 'above 90% of maxmemory' => sub {
     delete $r->{damage};
     ok($share->() > 0.01 && $share->() <= 0.02, 'which then leave all projects 2%: ' . $share->());
     is(scalar records_of($queue), 10, 'the small results stay');
+};
+
+subtest 'above 90%, many projects finish jobs before any maintenance' => sub {
+    my @projects = map { { root => "ngxq:{o/many$_}" } } 1 .. 50;
+
+    # The library remembers the earlier projects' sizes for 10 minutes.
+    $r->call('FLUSHALL');
+    advance(600);
+
+    for my $project (@projects) {
+        local $NgxQueues::Functions::root = $project->{root};
+
+        $project->{queue} = create('jobs', fr => 3600);
+        $project->{jobs} = [start_jobs($project->{queue}, 10)];
+    }
+
+    my $maxmemory = fill_to(0.93);
+
+    for my $project (@projects) {
+        local $NgxQueues::Functions::root = $project->{root};
+
+        reply_to($project->{queue}, 'x' x 5000, @{ $project->{jobs} });
+    }
+
+    my $share = total_of(map { $_->{root} } @projects) / $maxmemory;
+
+    $r->call(qw/CONFIG SET maxmemory 0/);
+    delete $r->{damage};
+    ok($share > 0.03 && $share <= 0.04, "their records stay within 4%: $share");
 };
 
 subtest 'records leave an archive its share' => sub {
@@ -261,14 +301,7 @@ subtest 'a full Redis' => sub {
 
 subtest 'a crowded Redis' => sub {
     my $queue = fresh_queue();
-
-    $r->call(SETRANGE => 'filler', 20 << 20, 'x');
-
-    my ($used) = $r->call(qw/INFO memory/) =~ /used_memory:(\d+)/;
-
-    $r->call(qw/CONFIG SET maxmemory/, int($used / 0.8));
-    advance(1);
-
+    my $used = 0.8 * fill_to(0.8);
     my ($last) = reverse map { run_jobs($queue, 100) } 1 .. 15;
 
     $r->call(qw/CONFIG SET maxmemory 0/);

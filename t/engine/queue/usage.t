@@ -14,6 +14,7 @@ use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
 use NgxQueues::Logs;
 use NgxQueues::Process qw/slurp/;
+use NgxQueues::RedisMemory qw/used_memory has_compact_entries understates_streams/;
 use NgxQueues::Topics;
 
 NgxQueues::Functions::start();
@@ -67,19 +68,16 @@ sub is_near {
 
 sub is_measured { is_near(measured(), actual(), $_[1] // 0.05, $_[0]) }
 
-sub allocated {
-    my %info = $r->call('INFO', 'memory') =~ /^(\w+):(\d+)/mg;
-
-    return $info{used_memory} - $info{mem_clients_normal};
-}
-
 # Deletes all keys, and compares the measurement with the memory that this frees.
 sub is_freed {
-    my ($name) = @_;
-    my ($bytes, $before) = (measured(), allocated());
+    my ($name, $min, $max) = @_;
+    my ($bytes, $before) = (measured(), used_memory($r));
 
     fresh();
-    is_near($bytes, $before - allocated(), 0.05, $name);
+
+    my $ratio = $bytes / ($before - used_memory($r));
+
+    ok($ratio >= $min && $ratio <= $max, sprintf '%s: %.3f times the memory', $name, $ratio);
 }
 
 sub put_small { put($_[0], '', ($small) x 1000) for 1 .. $_[1] / 1000 }
@@ -130,11 +128,11 @@ subtest 'used_memory' => sub {
 
     put_small($queue, 5000);
     put_large($queue, 20);
-    is_freed('a standard queue');
+    is_freed('a standard queue', understates_streams($r) ? 0.85 : 0.95, 1.05);
 
     $queue = create('tiny', kind => 'fifo');
     put_fifo($queue, "group-$_", ('x') x 100) for 1 .. 100;
-    is_freed('tiny FIFO messages');
+    is_freed('tiny FIFO messages', 0.95, has_compact_entries($r) ? 1.4 : 1.05);
 };
 
 subtest 'Pub/Sub' => sub {
