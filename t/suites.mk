@@ -151,7 +151,7 @@ ci.cluster := $(call tests,admin/totals backlog/same_results gates/gate_routes \
 
 release.plain := $(sort $(filter $(UNSANITIZED_TESTS),$(LONG_TESTS)) \
     $(call tests,engine/gates/model engine/queue/model engine/queue/groups_model \
-                 engine/queue/order_model queen/histories))
+                 engine/queue/order_model engine/queue/places_model queen/histories))
 
 release.sanitize := $(filter-out $(UNSANITIZED_TESTS),$(sort $(LONG_TESTS) \
     $(ci.plain) $(call tests,queen/histories sqs/model gates/api)))
@@ -170,6 +170,11 @@ release.cluster := $(call tests,admin/metrics admin/totals queues/fifo \
 release.newer-redis := $(release.cluster) $(call tests,redis/cluster* \
     redis/sentinel redis/modes redis/fencing* redis/replicas_all gates/failover \
     redis/findings* soak/cluster soak/reshard)
+
+# These depend on how the server reads its clock and counts its memory.
+
+release.newer-redis += $(call tests,engine/queue/finished engine/queue/job_keys \
+    engine/queue/usage redis/cache redis/project_flood)
 
 release.valkey := $(call tests,redis/acl redis/replicas redis/libraries \
     engine/queue/functions engine/queue/metrics engine/queue/model \
