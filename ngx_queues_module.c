@@ -21,6 +21,7 @@
 #include "src/api/enqueue/ngx_queues_api_enqueue.h"
 #include "src/api/gates/ngx_queues_api_gates.h"
 #include "src/api/schedules/ngx_queues_api_schedules.h"
+#include "src/api/verify/ngx_queues_api_verify.h"
 #include "src/push/engine/ngx_queues_push.h"
 
 
@@ -67,6 +68,7 @@ extern const ngx_command_t  ngx_queues_api_metrics_commands[];
 extern const ngx_command_t  ngx_queues_api_dashboard_commands[];
 extern const ngx_command_t  ngx_queues_api_declared_commands[];
 extern const ngx_command_t  ngx_queues_api_schedule_commands[];
+extern const ngx_command_t  ngx_queues_api_verify_commands[];
 extern const ngx_command_t  ngx_queues_api_enqueue_commands[];
 extern const ngx_command_t  ngx_queues_api_gate_commands[];
 #pragma GCC visibility pop
@@ -87,6 +89,7 @@ static const ngx_command_t  *const ngx_queues_command_tables[] = {
     ngx_queues_api_dashboard_commands,
     ngx_queues_api_declared_commands,
     ngx_queues_api_schedule_commands,
+    ngx_queues_api_verify_commands,
     ngx_queues_api_enqueue_commands,
     ngx_queues_api_gate_commands,
     NULL

@@ -95,7 +95,7 @@ is(join("\n", @long_functions), '', 'functions have at most 100 lines');
 
 my %allowed = map { $_ => 1 }
     'pubsub grpc', 'declared queues', 'enqueue queues', 'enqueue declared',
-    'schedules queues', 'schedules declared';
+    'enqueue verify', 'verify declared', 'schedules queues', 'schedules declared';
 
 # In src/redis, the client is at the bottom.
 
@@ -152,7 +152,7 @@ my %acyclic;
 sub find_cycle {
     my ($file, @path) = @_;
 
-    return if $acyclic{$file} || api_folder($file) ne 'core';
+    return if $acyclic{$file} || api_folder($file) !~ /^(?:core|enqueue|verify)$/;
     return (@path, $file) if grep { $_ eq $file } @path;
 
     for my $callee (sort keys %{ $calls{$file} }) {
@@ -176,7 +176,7 @@ ok($calls{'src/redis/checks/ngx_queues_redis_inspect.c'}
          {'src/redis/ngx_queues_redis_io.c'}, 'also in src/redis');
 is(join("\n", @from_client), '',
    'checks use durability, and both use the Redis client, never the reverse');
-is($cycle, undef, 'the files of api/core have no call cycle');
+is($cycle, undef, 'the files of api/core, enqueue and verify have no call cycle');
 
 # The most files under a folder that all reach each other through calls.
 

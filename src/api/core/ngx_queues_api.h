@@ -226,6 +226,9 @@ typedef struct {
 } ngx_queues_api_surface_t;
 
 
+typedef struct ngx_queues_api_verifier_s  ngx_queues_api_verifier_t;
+
+
 /* one request, in its operation's pool */
 struct ngx_queues_api_s {
     ngx_queues_http_op_t         *op;
@@ -257,6 +260,7 @@ struct ngx_queues_api_s {
     ngx_queues_api_error_e        error;       /* found before the body */
     ngx_str_t                     wrong;       /* a name that cannot be one */
     const char                   *refused;     /* why a JWT was, or NULL */
+    ngx_queues_api_verifier_t    *verifier;    /* NULL: no "verify=" */
     ngx_str_t                     binding;     /* of a verified webhook */
     ngx_uint_t                    allow;       /* methods, for a 405 */
     ngx_uint_t                    retry_after; /* seconds, 0: one */

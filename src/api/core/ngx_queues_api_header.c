@@ -4,6 +4,7 @@
  */
 
 #include "ngx_queues_api_site.h"
+#include "../../base/message/ngx_queues_base_request.h"
 
 
 /* "proxy" would become HTTP_PROXY in a CGI program */
@@ -29,6 +30,29 @@ ngx_queues_api_connection_header(ngx_str_t *name)
     }
 
     return 0;
+}
+
+
+const char *
+ngx_queues_api_header_name(ngx_conf_t *cf, ngx_str_t *spelling, ngx_str_t *name)
+{
+    if (ngx_queues_base_name_check(spelling, NGX_QUEUES_BASE_HEADER_NAME_MAX)
+        != NGX_OK)
+    {
+        return "a header name has 1 to 100 letters, digits, \"-\" or \"_\"";
+    }
+
+    name->len = spelling->len;
+
+    name->data = ngx_pnalloc(cf->pool, name->len);
+    if (name->data == NULL) {
+        return NGX_CONF_ERROR;
+    }
+
+    ngx_strlow(name->data, spelling->data, name->len);
+
+    return ngx_queues_api_connection_header(name)
+           ? "this header is reserved for the delivery" : NULL;
 }
 
 

@@ -92,6 +92,10 @@ extern const ngx_str_t  ngx_queues_api_connection_headers[];
 /* Takes a lowercase header name. */
 ngx_uint_t ngx_queues_api_connection_header(ngx_str_t *name);
 
+/* Copies a header name in lowercase.  Returns like a parameter's reader. */
+const char *ngx_queues_api_header_name(ngx_conf_t *cf, ngx_str_t *spelling,
+    ngx_str_t *name);
+
 /* Appends any bytes to a JSON string, one character for each. */
 void ngx_queues_api_header_latin1(ngx_queues_json_t *out, ngx_str_t *value);
 

@@ -7,6 +7,7 @@
 
 #include "../declared/ngx_queues_api_declared.h"
 #include "../queues/ngx_queues_api_messages.h"
+#include "../verify/ngx_queues_api_verify.h"
 #include "../../base/message/ngx_queues_base_request.h"
 
 
@@ -30,9 +31,7 @@ struct ngx_queues_api_enqueue_s {
     ngx_flag_t                  fifo;
     ngx_flag_t                  learns_kind;    /* fifo is only a guess */
 
-    ngx_str_t                   verify;         /* the signature's name */
-    ngx_queues_conf_signature_t  *signature;
-    time_t                        problem_logged;
+    ngx_queues_api_verifier_t   verifier;
 
     ngx_str_t                   copy;           /* the archive's name */
     ngx_queues_api_declared_t  *archive;
@@ -54,16 +53,12 @@ struct ngx_queues_api_enqueue_s {
 
     /* the response to a stored request */
     ngx_uint_t                  status;
+    ngx_flag_t                  reports_error;  /* that there is no reply */
     ngx_str_t                   type;
     ngx_http_complex_value_t   *body;           /* NULL: the message's id */
     ngx_queues_api_reply_conf_t  *reply;        /* NULL: no "reply=" */
     ngx_flag_t                  cookie_logged;  /* by this worker */
 };
-
-
-/* with "reply=", the status can report that there is no reply */
-#define ngx_queues_api_enqueue_reports_error(conf)                            \
-    ((conf)->status >= NGX_HTTP_INTERNAL_SERVER_ERROR)
 
 
 /* a request's api->data */
@@ -81,17 +76,10 @@ typedef struct {
 #pragma GCC visibility push(hidden)
 
 
-extern const ngx_queues_api_surface_t  ngx_queues_api_enqueue_surface;
-
-
 char *ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd,
     void *conf);
 ngx_int_t ngx_queues_api_enqueue_check(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
-
-/* Copies a header name in lowercase.  Returns like a parameter's reader. */
-const char *ngx_queues_api_enqueue_header_name(ngx_conf_t *cf,
-    ngx_str_t *spelling, ngx_str_t *name);
 
 /* Why a location does not fit its queue, or NULL.  detached: no client. */
 const char *ngx_queues_api_enqueue_mismatch(ngx_queues_api_enqueue_t *conf,
@@ -130,9 +118,15 @@ ngx_int_t ngx_queues_api_enqueue_request(ngx_queues_api_t *api,
 ngx_queues_api_enqueuing_t *ngx_queues_api_enqueue_context(
     ngx_queues_api_t *api);
 
-/* Responds to a request that was stored, or waits for its reply. */
-void ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result);
+/* Stores the message.  Responds to a failure, or else calls "stored". */
+void ngx_queues_api_enqueue_store(ngx_queues_api_t *api,
+    ngx_queues_api_reply_pt stored);
+
+/* The op->lost of a mirrored request: lets its message outlive it. */
+void ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op);
+
+/* Logs that a mirrored request was not stored. */
+void ngx_queues_api_enqueue_lost(ngx_queues_api_t *api, const char *reason);
 
 /* Sets $queues_message_id.  NGX_ERROR when out of memory. */
 ngx_int_t ngx_queues_api_enqueue_note(ngx_queues_api_t *api,
@@ -191,58 +185,23 @@ ngx_int_t ngx_queues_api_fallback_headers_record(ngx_http_request_t *r);
 ngx_int_t ngx_queues_api_fallback_headers_init(ngx_conf_t *cf);
 
 
-/* queues_signature, and "verify=" of queues_enqueue. */
+/* "verify=" of queues_enqueue. */
 
-char *ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd,
-    void *conf);
-
-/* Warns if this line of a parameter's file is more than a secret. */
-void ngx_queues_api_verify_lint(ngx_conf_t *cf, const char *parameter,
-    ngx_str_t *file, ngx_uint_t number, ngx_str_t *line);
-
-/* Resolves each "verify=", and decides which targets get signatures. */
-ngx_int_t ngx_queues_api_verify_check(ngx_conf_t *cf,
+/* Resolves it for each location.  NGX_ERROR after an [emerg]. */
+ngx_int_t ngx_queues_api_enqueue_link_signatures(ngx_conf_t *cf,
     ngx_queues_conf_main_t *qmcf);
-
-/* 1 if the location's signature reads the header with this lowercase name. */
-ngx_uint_t ngx_queues_api_verify_uses(ngx_queues_api_enqueue_t *conf,
-    ngx_str_t *name);
-
-/*
- * Responds to Meta's handshake, or to a request that its headers already
- * condemn, and returns as a content handler does.  Otherwise NGX_DECLINED.
- */
-ngx_int_t ngx_queues_api_verify_head(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf);
-
-/*
- * Verifies a request whose body was read, then applies the rate limits.
- * NGX_DONE after a response: an error, or a handshake.
- */
-ngx_int_t ngx_queues_api_verify(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf);
-
-/* 1 if only the body shows whether this is Slack's unsigned "ssl_check". */
-ngx_uint_t ngx_queues_api_verify_may_be_unsigned(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf);
-
-/* These return NGX_OK after a response, and NGX_DECLINED for an event. */
-ngx_int_t ngx_queues_api_verify_ssl_check(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf);
-ngx_int_t ngx_queues_api_verify_challenge(ngx_queues_api_t *api,
-    ngx_queues_base_signed_t *verified);
 
 /*
  * Rejects a message that has a token, and adds the proof for "verify=".
  * Returns like ngx_queues_api_enqueue_message().
  */
-ngx_int_t ngx_queues_api_verify_mark(ngx_queues_api_t *api,
+ngx_int_t ngx_queues_api_enqueue_add_proof(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message);
 
 
 /* _address.c */
 
-/* Sets the route, the project and the queue. */
+/* Sets the route, the project, the queue and the verifier. */
 void ngx_queues_api_enqueue_address(ngx_queues_api_t *api,
     ngx_queues_api_enqueue_t *conf);
 

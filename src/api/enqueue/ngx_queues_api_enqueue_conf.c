@@ -18,50 +18,6 @@ typedef struct {
 } ngx_queues_api_enqueue_directive_t;
 
 
-const ngx_command_t  ngx_queues_api_enqueue_commands[] = {
-
-    { ngx_string("queues_signature"),
-      NGX_HTTP_MAIN_CONF|NGX_CONF_2MORE,
-      ngx_queues_api_signature_parse,
-      NGX_HTTP_MAIN_CONF_OFFSET,
-      0,
-      NULL },
-
-    { ngx_string("queues_enqueue"),
-      NGX_HTTP_LOC_CONF|NGX_CONF_1MORE,
-      ngx_queues_conf_set_api,
-      NGX_HTTP_LOC_CONF_OFFSET,
-      0,
-      (void *) &ngx_queues_api_enqueue_surface },
-
-      ngx_null_command
-};
-
-
-const char *
-ngx_queues_api_enqueue_header_name(ngx_conf_t *cf, ngx_str_t *spelling,
-    ngx_str_t *name)
-{
-    if (ngx_queues_base_name_check(spelling, NGX_QUEUES_BASE_HEADER_NAME_MAX)
-        != NGX_OK)
-    {
-        return "a header name has 1 to 100 letters, digits, \"-\" or \"_\"";
-    }
-
-    name->len = spelling->len;
-
-    name->data = ngx_pnalloc(cf->pool, name->len);
-    if (name->data == NULL) {
-        return NGX_CONF_ERROR;
-    }
-
-    ngx_strlow(name->data, spelling->data, name->len);
-
-    return ngx_queues_api_connection_header(name)
-           ? "this header is reserved for the delivery" : NULL;
-}
-
-
 static const char *
 ngx_queues_api_enqueue_read_header(ngx_conf_t *cf,
     const ngx_queues_param_t *param, ngx_str_t *value, void *headers)
@@ -77,7 +33,7 @@ ngx_queues_api_enqueue_read_header(ngx_conf_t *cf,
         return "repeat \"header=\" for each header";
     }
 
-    fix = ngx_queues_api_enqueue_header_name(cf, value, &name);
+    fix = ngx_queues_api_header_name(cf, value, &name);
     if (fix) {
         return fix;
     }
@@ -229,7 +185,7 @@ static const ngx_queues_param_t  ngx_queues_api_enqueue_params[] = {
       .min = NGX_QUEUES_API_REPLY_TTL_MIN,
       .max = NGX_QUEUES_API_REPLY_TTL_MAX },
     { "verify", ngx_queues_param_text,
-      ngx_queues_api_enqueue_field(enqueue.verify) },
+      ngx_queues_api_enqueue_field(enqueue.verifier.name) },
     { "copy", ngx_queues_param_text,
       ngx_queues_api_enqueue_field(enqueue.copy) },
     { "delay", ngx_queues_api_enqueue_read_delay,
@@ -265,7 +221,9 @@ ngx_queues_api_enqueue_response_check(ngx_queues_api_enqueue_t *enqueue)
         enqueue->body = &empty;
     }
 
-    if (ngx_queues_api_enqueue_reports_error(enqueue)
+    enqueue->reports_error = enqueue->status >= NGX_HTTP_INTERNAL_SERVER_ERROR;
+
+    if (enqueue->reports_error
         && (enqueue->reply == NULL || enqueue->reply->wait == 0))
     {
         return "would respond to every request with an error; add a "
@@ -341,7 +299,7 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     enqueue->qlcf = conf;
     enqueue->qlcf->enqueue = enqueue;
-    enqueue->qlcf->keyless = (enqueue->verify.len > 0);
+    enqueue->qlcf->keyless = (enqueue->verifier.name.len > 0);
 
     enqueue->next = qmcf->enqueues;
     qmcf->enqueues = enqueue;
@@ -437,6 +395,10 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     ngx_queues_api_declared_t  *declared;
 
     static ngx_str_t  authorization = ngx_string("authorization");
+
+    if (ngx_queues_api_enqueue_link_signatures(cf, qmcf) != NGX_OK) {
+        return NGX_ERROR;
+    }
 
     for (enqueue = qmcf->enqueues; enqueue; enqueue = enqueue->next) {
         declared = ngx_queues_api_declared_find(qmcf, &enqueue->address.root,

@@ -18,7 +18,7 @@ ngx_queues_api_enqueue_build(ngx_queues_api_t *api, ngx_uint_t fifo,
     rc = ngx_queues_api_enqueue_message(api, ctx->conf, fifo, message);
 
     if (rc == NGX_OK) {
-        rc = ngx_queues_api_verify_mark(api, ctx->conf, message);
+        rc = ngx_queues_api_enqueue_add_proof(api, ctx->conf, message);
     }
 
     if (rc == NGX_OK && ctx->waiter) {

@@ -1,30 +1,7 @@
 
-/* The response to a request that was stored. */
+/* The responses of queues_enqueue. */
 
 #include "ngx_queues_api_reply.h"
-
-
-void
-ngx_queues_api_enqueue_sent(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
-{
-    ngx_queues_api_enqueuing_t *ctx = api->data;
-    ngx_queues_store_send_reply_t *reply = result->reply;
-
-    ngx_queues_api_limit_learn(api, result->place.queue);
-
-    api->op->note->messages = 1;
-
-    if (ngx_queues_api_enqueue_note(api, reply->sent) != NGX_OK) {
-        ngx_queues_api_no_memory(api);
-
-    } else if (ctx->waiter) {
-        ngx_queues_api_reply_await(api, reply->sent);
-
-    } else {
-        ngx_queues_api_enqueue_accept(api, reply->sent);
-    }
-}
 
 
 ngx_int_t
@@ -71,7 +48,7 @@ ngx_queues_api_enqueue_accept(ngx_queues_api_t *api,
 
     /* a client that does not ask to wait has not missed a reply */
 
-    if (ngx_queues_api_enqueue_reports_error(ctx->conf)
+    if (ctx->conf->reports_error
         && (ctx->waiter == NULL || ctx->waiter->async))
     {
         ngx_queues_api_enqueue_identify(api, NGX_HTTP_ACCEPTED, sent);
@@ -93,4 +70,13 @@ ngx_queues_api_enqueue_accept(ngx_queues_api_t *api,
     api->op->type = ctx->conf->type;
 
     ngx_queues_http_answer(api->op, ctx->conf->status, &body);
+}
+
+
+void
+ngx_queues_api_enqueue_not_ready(ngx_queues_api_t *api)
+{
+    ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
+                         "The queue is not ready; see nginx's error log. "
+                         "Retry the request.");
 }

@@ -2,6 +2,7 @@
 /* "set_header=" of queues_enqueue: headers that the client cannot choose. */
 
 #include "ngx_queues_api_enqueue.h"
+#include "../core/ngx_queues_api_site.h"
 #include "../../base/message/ngx_queues_base_reply.h"
 
 
@@ -35,7 +36,7 @@ ngx_queues_api_set_header_parse(ngx_conf_t *cf, const ngx_queues_param_t *param,
                "header";
     }
 
-    fix = ngx_queues_api_enqueue_header_name(cf, &spelling, &name);
+    fix = ngx_queues_api_header_name(cf, &spelling, &name);
     if (fix) {
         return fix;
     }

@@ -84,7 +84,7 @@ ngx_queues_api_reply_record_pending(ngx_queues_api_t *api)
     ngx_queues_api_enqueuing_t *ctx = api->data;
 
     ngx_queues_api_reply_record(api,
-        (ctx->waiter->by_url || ngx_queues_api_enqueue_reports_error(ctx->conf))
+        (ctx->waiter->by_url || ctx->conf->reports_error)
         ? NGX_HTTP_ACCEPTED : ctx->conf->status);
 }
 
@@ -339,7 +339,7 @@ ngx_queues_api_reply_missing(ngx_queues_api_t *api, ngx_uint_t foreign)
     /* after "status=504", a client would go on repeating a finished request */
 
     is_finished = !foreign && !api->op->parked && !waiter->async
-                  && ngx_queues_api_enqueue_reports_error(ctx->conf);
+                  && ctx->conf->reports_error;
 
     if (waiter->by_url || is_finished) {
         waiter->outcome = NGX_QUEUES_STAT_REPLY_GONE;

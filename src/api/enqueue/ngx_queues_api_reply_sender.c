@@ -145,7 +145,7 @@ ngx_queues_api_reply_is_trait(ngx_queues_api_enqueue_t *conf,
             return ngx_queues_api_reply_identifies(set->value, 1);
         }
 
-        return !ngx_queues_api_verify_uses(conf, &header)
+        return !ngx_queues_api_verify_uses(&conf->verifier, &header)
                && !ngx_queues_base_glob_list(
                                 &ngx_queues_api_reply_attempt_headers, &header);
     }

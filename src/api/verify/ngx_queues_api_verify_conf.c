@@ -1,17 +1,17 @@
 
-/* Connects each queues_signature to its locations and targets. */
+/* Connects each queues_signature to its targets. */
 
-#include "ngx_queues_api_enqueue.h"
-#include "../core/ngx_queues_api_site.h"
+#include "ngx_queues_api_verify.h"
+#include "../declared/ngx_queues_api_declared.h"
 
 
 ngx_uint_t
-ngx_queues_api_verify_uses(ngx_queues_api_enqueue_t *conf, ngx_str_t *name)
+ngx_queues_api_verify_uses(ngx_queues_api_verifier_t *verifier, ngx_str_t *name)
 {
     ngx_uint_t                       i;
     const ngx_queues_base_scheme_t  *scheme;
 
-    scheme = conf->signature ? &conf->signature->signer.scheme : NULL;
+    scheme = verifier->signature ? &verifier->signature->signer.scheme : NULL;
 
     for ( /* void */ ; scheme; scheme = ngx_queues_base_scheme_other(scheme)) {
         for (i = 0; i < NGX_QUEUES_BASE_SCHEME_HEADERS; i++) {
@@ -22,81 +22,6 @@ ngx_queues_api_verify_uses(ngx_queues_api_enqueue_t *conf, ngx_str_t *name)
     }
 
     return 0;
-}
-
-
-static ngx_int_t
-ngx_queues_api_verify_link(ngx_conf_t *cf, ngx_queues_conf_signing_t *signing,
-    ngx_queues_api_enqueue_t *enqueue)
-{
-    ngx_str_t                        name;
-    ngx_uint_t                       i;
-    ngx_queues_api_set_header_t     *set;
-    const ngx_queues_base_scheme_t  *scheme;
-
-    if (ngx_queues_conf_signature(signing->sending, &enqueue->verify)) {
-        return ngx_queues_conf_error(cf,
-                      "invalid \"queues_enqueue %V\": \"verify=%V\" names a "
-                      "signature that is only for sending; add "
-                      "\"secret_file=\" to its \"queues_signature\"",
-                      &enqueue->address.path, &enqueue->verify);
-    }
-
-    enqueue->signature = ngx_queues_conf_signature(signing->signatures,
-                                                   &enqueue->verify);
-
-    if (enqueue->signature == NULL) {
-        return ngx_queues_conf_error(cf,
-                      "invalid \"queues_enqueue %V\": \"verify=%V\" must name "
-                      "a \"queues_signature\"", &enqueue->address.path,
-                      &enqueue->verify);
-    }
-
-    set = enqueue->set_headers.elts;
-
-    for (i = 0; i < enqueue->set_headers.nelts; i++) {
-        if (ngx_queues_api_verify_uses(enqueue, &set[i].name)) {
-            return ngx_queues_conf_error(cf,
-                      "invalid \"queues_enqueue %V\": \"verify=%V\" needs the "
-                      "sender's own \"%V\"; remove its \"set_header=\"",
-                      &enqueue->address.path, &enqueue->verify,
-                      &set[i].spelling);
-        }
-    }
-
-    scheme = &enqueue->signature->signer.scheme;
-
-    if (scheme->flags & NGX_QUEUES_BASE_SCHEME_TOKEN) {
-        enqueue->hidden = scheme->headers[NGX_QUEUES_BASE_SIGNATURE_HEADER];
-        return NGX_OK;
-    }
-
-    /* only "request" stores the method and URL, under the proof */
-
-    if ((scheme->flags & NGX_QUEUES_BASE_SCHEME_CUSTOM)
-        && (scheme->flags
-            & (NGX_QUEUES_BASE_SCHEME_URL|NGX_QUEUES_BASE_SCHEME_METHOD))
-        && !enqueue->request)
-    {
-        return ngx_queues_conf_error(cf,
-                      "invalid \"queues_enqueue %V\": \"verify=%V\" signs "
-                      "{url} or {method}, so add \"request\"",
-                      &enqueue->address.path, &enqueue->verify);
-    }
-
-    for ( /* void */ ; scheme; scheme = ngx_queues_base_scheme_other(scheme)) {
-        for (i = 0; i < NGX_QUEUES_BASE_SCHEME_HEADERS; i++) {
-            name = scheme->headers[i];
-
-            if (name.len
-                && ngx_queues_names_add(&enqueue->headers, &name) != NGX_OK)
-            {
-                return NGX_ERROR;
-            }
-        }
-    }
-
-    return NGX_OK;
 }
 
 
@@ -216,17 +141,7 @@ ngx_int_t
 ngx_queues_api_verify_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
     ngx_uint_t                 i;
-    ngx_queues_api_enqueue_t  *enqueue;
     ngx_queues_conf_target_t  *targets;
-
-    for (enqueue = qmcf->enqueues; enqueue; enqueue = enqueue->next) {
-        if (enqueue->verify.len
-            && ngx_queues_api_verify_link(cf, &qmcf->push.signing, enqueue)
-               != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-    }
 
     /* a node without signatures must still recognize what it cannot deliver */
 

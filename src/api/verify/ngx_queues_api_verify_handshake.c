@@ -1,18 +1,17 @@
 
 /* Responds to the handshakes that Slack and Zoom send in a request's body. */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_verify_parts.h"
 
 
 ngx_uint_t
-ngx_queues_api_verify_may_be_unsigned(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf)
+ngx_queues_api_verify_may_be_unsigned(ngx_queues_api_t *api)
 {
     ngx_http_request_t *r = api->op->request;
 
     static u_char  form[] = "application/x-www-form-urlencoded";
 
-    return (conf->signature->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_SLACK)
+    return ngx_queues_api_verify_is(api, NGX_QUEUES_BASE_SCHEME_SLACK)
            && r->method == NGX_HTTP_POST
            && r->headers_in.content_length_n <= (off_t) api->route->max
            && r->headers_in.content_type
@@ -24,14 +23,13 @@ ngx_queues_api_verify_may_be_unsigned(ngx_queues_api_t *api,
 
 
 ngx_int_t
-ngx_queues_api_verify_ssl_check(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf)
+ngx_queues_api_verify_ssl_check(ngx_queues_api_t *api)
 {
     ngx_str_t  rest, field;
 
     static ngx_str_t  empty = ngx_string("");
 
-    if (!ngx_queues_api_verify_may_be_unsigned(api, conf)) {
+    if (!ngx_queues_api_verify_may_be_unsigned(api)) {
         return NGX_DECLINED;
     }
 

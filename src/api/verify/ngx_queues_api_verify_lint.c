@@ -4,7 +4,7 @@
  * every webhook would be rejected.  A passphrase of plain words is a secret.
  */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_verify_parts.h"
 #include "../../base/jwt/ngx_queues_base_jwt.h"
 
 

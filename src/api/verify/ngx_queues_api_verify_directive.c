@@ -1,8 +1,9 @@
 
 /* Parses queues_signature. */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_verify_parts.h"
 #include "../core/ngx_queues_api_site.h"
+#include "../declared/ngx_queues_api_declared.h"
 #include "../../base/jwt/ngx_queues_base_jwt_parts.h"
 
 
@@ -227,7 +228,7 @@ ngx_queues_api_signature_header(ngx_conf_t *cf, const ngx_queues_param_t *param,
 
     signature->header = *value;
 
-    return ngx_queues_api_enqueue_header_name(cf, value,
+    return ngx_queues_api_header_name(cf, value,
            &signature->signer.scheme.headers[NGX_QUEUES_BASE_SIGNATURE_HEADER]);
 }
 
@@ -254,7 +255,7 @@ ngx_queues_api_signature_time_header(ngx_conf_t *cf,
                "\"format=\" instead";
     }
 
-    return ngx_queues_api_enqueue_header_name(cf, value,
+    return ngx_queues_api_header_name(cf, value,
                             &scheme->headers[NGX_QUEUES_BASE_TIMESTAMP_HEADER]);
 }
 
@@ -423,7 +424,7 @@ ngx_queues_api_signature_for_sending(
 }
 
 
-char *
+static char *
 ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 {
     ngx_queues_conf_main_t *qmcf = conf;
@@ -503,3 +504,16 @@ ngx_queues_api_signature_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     return ngx_queues_api_signature_check_time(given);
 }
+
+
+const ngx_command_t  ngx_queues_api_verify_commands[] = {
+
+    { ngx_string("queues_signature"),
+      NGX_HTTP_MAIN_CONF|NGX_CONF_2MORE,
+      ngx_queues_api_signature_parse,
+      NGX_HTTP_MAIN_CONF_OFFSET,
+      0,
+      NULL },
+
+      ngx_null_command
+};

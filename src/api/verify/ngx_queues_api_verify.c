@@ -1,7 +1,7 @@
 
 /* Verifies a provider's signature on arrival. */
 
-#include "ngx_queues_api_enqueue.h"
+#include "ngx_queues_api_verify_parts.h"
 #include "../core/ngx_queues_api_sends.h"
 #include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
@@ -12,20 +12,11 @@
 #define NGX_QUEUES_API_VERIFY_MAX  (32 * 1024 * 1024)
 
 
-#define ngx_queues_api_verify_conf(r)                                         \
-    ((ngx_queues_api_enqueue_t *)                                             \
-     ((ngx_queues_conf_loc_t *)                                               \
-      ngx_http_get_module_loc_conf(r, ngx_queues_module))->enqueue)
-
-#define ngx_queues_api_verify_is(conf, flag)                                  \
-    ((conf)->signature->signer.scheme.flags & (flag))
-
-
 static void
 ngx_queues_api_verify_reject(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_queues_base_verdict_e verdict)
+    ngx_queues_base_verdict_e verdict)
 {
-    ngx_queues_conf_signature_t *signature = conf->signature;
+    ngx_queues_conf_signature_t *signature = api->verifier->signature;
 
     u_char             buf[NGX_QUEUES_TRAFFIC_MESSAGE_MAX];
     ngx_log_t          log;
@@ -75,14 +66,14 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
     /* nginx's default log level hides the warning below */
 
     if (is_new_problem
-        && ngx_abs(ngx_time() - conf->problem_logged)
+        && ngx_abs(ngx_time() - api->verifier->problem_logged)
            >= NGX_QUEUES_CONF_SIGNATURE_LOG)
     {
-        conf->problem_logged = ngx_time();
+        api->verifier->problem_logged = ngx_time();
 
         ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
                       "webhooks for \"%V\" keep failing verification: %V",
-                      &conf->address.path, &cause);
+                      &api->verifier->queue, &cause);
     }
 
     if (ngx_abs(ngx_time() - signature->logged[verdict])
@@ -99,7 +90,7 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
         ngx_log_error(NGX_LOG_WARN, &log, 0,
                       "\"queues_signature %V\" rejected a request from %V for "
                       "\"%V\": %s; %s", &signature->name, &c->addr_text,
-                      &conf->address.path, causes[verdict], fixes[verdict]);
+                      &api->verifier->queue, causes[verdict], fixes[verdict]);
     }
 
     ngx_queues_api_error(api, NGX_QUEUES_API_UNAUTHENTICATED, NULL,
@@ -111,10 +102,11 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
 /* checks all that does not depend on the body */
 
 static ngx_queues_base_verdict_e
-ngx_queues_api_verify_read(ngx_http_request_t *r,
-    ngx_queues_api_enqueue_t *conf, ngx_queues_base_signed_t *request)
+ngx_queues_api_verify_read(ngx_queues_api_t *api,
+    ngx_queues_base_signed_t *request)
 {
-    ngx_queues_base_signer_t *signer = &conf->signature->signer;
+    ngx_http_request_t *r = api->op->request;
+    ngx_queues_base_signer_t *signer = &api->verifier->signature->signer;
 
     uint64_t                   now;
     ngx_queues_base_verdict_e  verdict;
@@ -126,7 +118,7 @@ ngx_queues_api_verify_read(ngx_http_request_t *r,
         return verdict;
     }
 
-    if (ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_TOKEN)) {
+    if (ngx_queues_api_verify_is(api, NGX_QUEUES_BASE_SCHEME_TOKEN)) {
         return ngx_queues_base_scheme_verify(signer, request);
     }
 
@@ -138,9 +130,9 @@ ngx_queues_api_verify_read(ngx_http_request_t *r,
     now = ngx_time() - (ngx_current_msec - r->main->start_time) / 1000;
 #endif
 
-    if (ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_TIMESTAMP)
+    if (ngx_queues_api_verify_is(api, NGX_QUEUES_BASE_SCHEME_TIMESTAMP)
         && ngx_max(now, request->seconds) - ngx_min(now, request->seconds)
-           > (uint64_t) conf->signature->tolerance)
+           > (uint64_t) api->verifier->signature->tolerance)
     {
         return NGX_QUEUES_BASE_STALE;
     }
@@ -152,12 +144,10 @@ ngx_queues_api_verify_read(ngx_http_request_t *r,
 static void
 ngx_queues_api_verify_refuse(ngx_queues_http_op_t *op)
 {
-    ngx_queues_api_enqueue_t *conf = ngx_queues_api_verify_conf(op->request);
-
     ngx_queues_base_signed_t  request;
 
-    ngx_queues_api_verify_reject(op->data, conf,
-                      ngx_queues_api_verify_read(op->request, conf, &request));
+    ngx_queues_api_verify_reject(op->data,
+                                ngx_queues_api_verify_read(op->data, &request));
 }
 
 
@@ -165,7 +155,6 @@ static void
 ngx_queues_api_verify_meta(ngx_queues_http_op_t *op)
 {
     ngx_queues_api_t *api = op->data;
-    ngx_queues_api_enqueue_t *conf = ngx_queues_api_verify_conf(op->request);
 
     u_char                   *buf;
     ngx_str_t                 name, value, challenge;
@@ -193,12 +182,12 @@ ngx_queues_api_verify_meta(ngx_queues_http_op_t *op)
 
         } else if (ngx_queues_text_is(&name, "hub.verify_token")) {
             knows_token = ngx_queues_base_secret_equal(&value,
-                                              &conf->signature->verify_token);
+                                      &api->verifier->signature->verify_token);
         }
     }
 
     if (!knows_token) {
-        ngx_queues_api_verify_reject(api, conf, NGX_QUEUES_BASE_INVALID);
+        ngx_queues_api_verify_reject(api, NGX_QUEUES_BASE_INVALID);
 
     } else if (!subscribes || challenge.len == 0) {
         ngx_queues_api_invalid(api, "A handshake needs the query parameters "
@@ -212,19 +201,20 @@ ngx_queues_api_verify_meta(ngx_queues_http_op_t *op)
 
 
 ngx_int_t
-ngx_queues_api_verify_head(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf)
+ngx_queues_api_verify_head(ngx_queues_api_t *api)
 {
     ngx_http_request_t *r = api->op->request;
 
     ngx_str_t                 name;
     ngx_queues_base_signed_t  request;
 
-    if (r->method == NGX_HTTP_GET && conf->signature->verify_token.len) {
+    if (r->method == NGX_HTTP_GET
+        && api->verifier->signature->verify_token.len)
+    {
         return ngx_queues_http_no_body(api->op, ngx_queues_api_verify_meta);
     }
 
-    if (ngx_queues_api_verify_may_be_unsigned(api, conf)) {
+    if (ngx_queues_api_verify_may_be_unsigned(api)) {
         return NGX_DECLINED;
     }
 
@@ -232,8 +222,7 @@ ngx_queues_api_verify_head(ngx_queues_api_t *api,
 
     if (((r->method & api->allow)
          || ngx_queues_api_fallback(r, NGX_HTTP_NOT_ALLOWED, &name))
-        && ngx_queues_api_verify_read(r, conf, &request)
-           != NGX_QUEUES_BASE_VALID)
+        && ngx_queues_api_verify_read(api, &request) != NGX_QUEUES_BASE_VALID)
     {
         return ngx_queues_http_no_body(api->op, ngx_queues_api_verify_refuse);
     }
@@ -267,7 +256,7 @@ ngx_queues_api_verify_unloaded(ngx_queues_api_t *api,
 
     max = (signer->scheme.flags
            & (NGX_QUEUES_BASE_SCHEME_URL|NGX_QUEUES_BASE_SCHEME_PUBLIC))
-          ? NGX_QUEUES_API_BODY_MAX : NGX_QUEUES_API_VERIFY_MAX;
+          ? (off_t) api->route->max : NGX_QUEUES_API_VERIFY_MAX;
 
     if (size > max
         || ((r->method & api->allow)
@@ -306,24 +295,62 @@ ngx_queues_api_verify_bind(ngx_queues_api_t *api,
 }
 
 
-ngx_int_t
-ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_enqueue_t *conf)
+static void
+ngx_queues_api_verify_conclude(ngx_queues_api_t *api,
+    ngx_queues_base_signed_t *request, ngx_queues_base_verdict_e verdict)
+{
+    if (verdict == NGX_QUEUES_BASE_UNCHECKED) {
+
+        if (api->op->body_status == NGX_QUEUES_HTTP_BODY_OK) {
+            ngx_queues_api_no_memory(api);
+
+        } else {
+            (void) ngx_queues_api_request_check(api);
+        }
+
+        return;
+    }
+
+    if (verdict != NGX_QUEUES_BASE_VALID) {
+        ngx_queues_api_verify_reject(api, verdict);
+        return;
+    }
+
+    if (ngx_queues_api_verify_challenge(api, request) == NGX_OK) {
+        return;
+    }
+
+    if (ngx_queues_api_verify_is(api, NGX_QUEUES_BASE_SCHEME_BOUND)
+        && ngx_queues_api_verify_bind(api, request) != NGX_OK)
+    {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
+
+    api->next(api);
+}
+
+
+void
+ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_start_pt verified)
 {
     ngx_queues_http_op_t *op = api->op;
     ngx_http_request_t *r = op->request;
-    ngx_queues_base_signer_t *signer = &conf->signature->signer;
+    ngx_queues_base_signer_t *signer = &api->verifier->signature->signer;
 
     ngx_queues_base_signed_t   request;
     ngx_queues_base_verdict_e  verdict;
 
-    if (ngx_queues_api_verify_ssl_check(api, conf) == NGX_OK) {
-        return NGX_DONE;
+    if (ngx_queues_api_verify_ssl_check(api) == NGX_OK) {
+        return;
     }
 
-    verdict = ngx_queues_api_verify_read(r, conf, &request);
+    api->next = verified;
+
+    verdict = ngx_queues_api_verify_read(api, &request);
 
     if (verdict == NGX_QUEUES_BASE_VALID
-        && !ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_TOKEN))
+        && !ngx_queues_api_verify_is(api, NGX_QUEUES_BASE_SCHEME_TOKEN))
     {
         request.body = op->body;
         request.method = r->main->method_name;
@@ -336,77 +363,25 @@ ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_enqueue_t *conf)
                   : ngx_queues_api_verify_unloaded(api, signer, &request);
     }
 
-    if (verdict == NGX_QUEUES_BASE_UNCHECKED) {
-
-        if (op->body_status == NGX_QUEUES_HTTP_BODY_OK) {
-            ngx_queues_api_no_memory(api);
-
-        } else {
-            (void) ngx_queues_api_request_check(api);
-        }
-
-        return NGX_DONE;
-    }
-
-    if (verdict != NGX_QUEUES_BASE_VALID) {
-        ngx_queues_api_verify_reject(api, conf, verdict);
-        return NGX_DONE;
-    }
-
-    if (ngx_queues_api_verify_challenge(api, &request) == NGX_OK) {
-        return NGX_DONE;
-    }
-
-    if (ngx_queues_api_verify_is(conf, NGX_QUEUES_BASE_SCHEME_BOUND)
-        && ngx_queues_api_verify_bind(api, &request) != NGX_OK)
-    {
-        ngx_queues_api_no_memory(api);
-        return NGX_DONE;
-    }
-
-    if (ngx_queues_api_limit(api) != NGX_OK) {
-        ngx_queues_api_refuse(op);
-        return NGX_DONE;
-    }
-
-    return NGX_OK;
+    ngx_queues_api_verify_conclude(api, &request, verdict);
 }
 
 
-static ngx_uint_t
-ngx_queues_api_verify_contains(ngx_str_t *text, ngx_str_t *token)
+ngx_uint_t
+ngx_queues_api_verify_is_unsigned(ngx_queues_api_t *api)
 {
-    return text->len && memmem(text->data, text->len, token->data, token->len);
+    ngx_queues_base_signed_t  request;
+
+    return ngx_queues_api_verify_read(api, &request)
+           == NGX_QUEUES_BASE_UNSIGNED;
 }
 
 
-static ngx_int_t
-ngx_queues_api_verify_value(ngx_http_request_t *r,
-    ngx_http_complex_value_t *value, ngx_str_t *token)
+ngx_int_t
+ngx_queues_api_verify_find_token(ngx_http_request_t *r,
+    ngx_queues_base_signer_t *signer, ngx_str_t *token)
 {
-    ngx_str_t  text;
-
-    if (ngx_http_complex_value(r, value, &text) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_api_verify_contains(&text, token) ? NGX_DECLINED : NGX_OK;
-}
-
-
-/* NGX_DECLINED if the message would have this signature's token */
-
-static ngx_int_t
-ngx_queues_api_verify_token(ngx_http_request_t *r,
-    ngx_queues_api_enqueue_t *conf, ngx_queues_base_signer_t *signer,
-    ngx_queues_store_send_t *message)
-{
-    ngx_queues_api_set_header_t *set = conf->set_headers.elts;
-
-    ngx_int_t                  rc;
-    ngx_str_t                 *token, *header;
-    ngx_uint_t                 i;
-    ngx_queues_base_signed_t   request;
+    ngx_queues_base_signed_t  request;
 
     if (ngx_queues_base_scheme_read(&signer->scheme,
                                     ngx_queues_api_single_header, r, &request)
@@ -414,108 +389,10 @@ ngx_queues_api_verify_token(ngx_http_request_t *r,
         || ngx_queues_base_scheme_verify(signer, &request)
            != NGX_QUEUES_BASE_VALID)
     {
-        return NGX_OK;
-    }
-
-    header = &signer->scheme.headers[NGX_QUEUES_BASE_SIGNATURE_HEADER];
-    token = &request.values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
-
-    /* omitting it would make the message undeliverable: it has no proof */
-
-    if (conf->signature == NULL
-        && (conf->request || ngx_queues_names_have(&conf->headers, header))
-        && !ngx_queues_api_set_header_replaces(conf, header))
-    {
         return NGX_DECLINED;
     }
 
-    rc = (ngx_queues_api_verify_contains(&message->group, token)
-          || ngx_queues_api_verify_contains(&message->id, token))
-         ? NGX_DECLINED : NGX_OK;
-
-    for (i = 0; rc == NGX_OK && i < conf->nattributes; i++) {
-        rc = ngx_queues_api_verify_value(r, conf->attributes[i].value, token);
-    }
-
-    for (i = 0; rc == NGX_OK && i < conf->set_headers.nelts; i++) {
-        rc = ngx_queues_api_verify_value(r, set[i].value, token);
-    }
-
-    return rc;
-}
-
-
-/* A location without "verify=" also sees tokens, as a mirror or a fallback. */
-
-static ngx_int_t
-ngx_queues_api_verify_tokens(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message)
-{
-    ngx_http_request_t *r = api->op->request;
-
-    ngx_int_t                     rc;
-    ngx_queues_conf_signature_t  *s;
-
-    for (s = api->qmcf->push.signing.signatures; s; s = s->next) {
-
-        if (!(s->signer.scheme.flags & NGX_QUEUES_BASE_SCHEME_TOKEN)
-            || (conf->signature && conf->signature != s))
-        {
-            continue;
-        }
-
-        rc = ngx_queues_api_verify_token(r, conf, &s->signer, message);
-
-        if (rc == NGX_ERROR) {
-            return NGX_ERROR;
-        }
-
-        if (rc == NGX_DECLINED) {
-            ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
-                          "cannot enqueue to \"%V\": the location would store "
-                          "the token of \"queues_signature %V\"; give it "
-                          "\"verify=%V\", and no variable with the token",
-                          &conf->address.path, &s->name, &s->name);
-
-            ngx_queues_api_enqueue_not_ready(api);
-            return NGX_DONE;
-        }
-    }
-
-    return NGX_OK;
-}
-
-
-ngx_int_t
-ngx_queues_api_verify_mark(ngx_queues_api_t *api,
-    ngx_queues_api_enqueue_t *conf, ngx_queues_store_send_t *message)
-{
-    ngx_http_request_t *r = api->op->request;
-
-    u_char     *start, *end;
-    ngx_int_t   rc;
-
-    rc = ngx_queues_api_verify_tokens(api, conf, message);
-
-    if (rc != NGX_OK || conf->signature == NULL) {
-        return rc;
-    }
-
-    start = ngx_pnalloc(r->pool, NGX_QUEUES_BASE_PROOF_OVERHEAD
-                                 + conf->verify.len + message->attributes.len);
-    if (start == NULL) {
-        return NGX_ERROR;
-    }
-
-    end = ngx_queues_base_proof_write(start, api->qmcf->push.signing.keys,
-                                      &conf->address.path, &conf->verify,
-                                      &message->attributes, &message->body);
-    if (end == NULL) {
-        return NGX_ERROR;
-    }
-
-    message->attributes.data = start;
-    message->attributes.len = end - start;
+    *token = request.values[NGX_QUEUES_BASE_SIGNATURE_HEADER];
 
     return NGX_OK;
 }
