@@ -85,6 +85,13 @@ typedef enum {
 #define NGX_QUEUES_HTTP_BODY_MAX_NAME  "the maximum for this operation"
 
 
+/* a position in a body that nginx has read */
+typedef struct {
+    ngx_chain_t                     *link;    /* NULL: the end */
+    off_t                            offset;  /* in its buffer */
+} ngx_queues_http_cursor_t;
+
+
 /* an operation's share of queues_worker_buffer_limit, in bytes */
 typedef struct {
     size_t                           body;    /* and the copies made of it */
@@ -202,6 +209,10 @@ ngx_int_t ngx_queues_http_no_body(ngx_queues_http_op_t *op,
 /* The size of a body that nginx has read, and a copy of it in that space. */
 off_t ngx_queues_http_body_size(ngx_http_request_t *r);
 ngx_int_t ngx_queues_http_body_copy(ngx_http_request_t *r, u_char *p);
+
+/* Copies up to size bytes and advances.  Returns their number, or NGX_ERROR. */
+ssize_t ngx_queues_http_body_slice(ngx_http_request_t *r,
+    ngx_queues_http_cursor_t *cursor, u_char *p, size_t size);
 
 /* Calls op->handler. */
 void ngx_queues_http_op_run(ngx_queues_http_op_t *op);

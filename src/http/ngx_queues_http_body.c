@@ -394,26 +394,33 @@ ngx_queues_http_body_size(ngx_http_request_t *r)
 ngx_int_t
 ngx_queues_http_body_copy(ngx_http_request_t *r, u_char *p)
 {
-    ssize_t       n;
-    ngx_buf_t    *b;
-    ngx_chain_t  *cl;
+    ngx_queues_http_cursor_t  cursor = { r->request_body->bufs, 0 };
 
-    for (cl = r->request_body->bufs; cl; cl = cl->next) {
-        b = cl->buf;
+    return ngx_queues_http_body_slice(r, &cursor, p, NGX_MAX_SIZE_T_VALUE)
+           == NGX_ERROR ? NGX_ERROR : NGX_OK;
+}
+
+
+ssize_t
+ngx_queues_http_body_slice(ngx_http_request_t *r,
+    ngx_queues_http_cursor_t *cursor, u_char *p, size_t size)
+{
+    size_t      copied, n;
+    ngx_buf_t  *b;
+
+    for (copied = 0; cursor->link && copied < size; copied += n) {
+        b = cursor->link->buf;
+        n = (size_t) ngx_min(ngx_buf_size(b) - cursor->offset,
+                             (off_t) (size - copied));
 
         if (ngx_buf_in_memory(b)) {
-            p = ngx_cpymem(p, b->pos, b->last - b->pos);
-            continue;
-        }
+            ngx_memcpy(p + copied, b->pos + cursor->offset, n);
 
-        if (!b->in_file) {
-            continue;
-        }
-
-        n = ngx_read_file(b->file, p, (size_t) (b->file_last - b->file_pos),
-                          b->file_pos);
-
-        if (n == NGX_ERROR || n != b->file_last - b->file_pos) {
+        } else if (b->in_file
+                   && ngx_read_file(b->file, p + copied, n,
+                                    b->file_pos + cursor->offset)
+                      != (ssize_t) n)
+        {
             ngx_log_error(NGX_LOG_CRIT, r->connection->log, 0,
                           "request body could not be read from \"%V\"; check "
                           "the disk of \"client_body_temp_path\"",
@@ -421,8 +428,13 @@ ngx_queues_http_body_copy(ngx_http_request_t *r, u_char *p)
             return NGX_ERROR;
         }
 
-        p += n;
+        cursor->offset += (off_t) n;
+
+        if (cursor->offset == ngx_buf_size(b)) {
+            cursor->link = cursor->link->next;
+            cursor->offset = 0;
+        }
     }
 
-    return NGX_OK;
+    return (ssize_t) copied;
 }

@@ -2,11 +2,12 @@
 /*
  * Lines: a format, a signed text, a signature header, a host and a URI; the
  * rest is the body.  If both templates are accepted, no header is valid without
- * the secret, and a signed header is read back as it was written.
+ * the secret, and a signed header is read back as it was written.  A body in
+ * slices gets the same verdict.
  */
 
 #include "fuzz.h"
-#include "crypto/ngx_queues_base_scheme.h"
+#include "crypto/ngx_queues_base_sliced.h"
 
 
 enum { FUZZ_FORMAT, FUZZ_TEXT, FUZZ_HEADER, FUZZ_HOST, FUZZ_URI, FUZZ_LINES };
@@ -71,6 +72,30 @@ fuzz_configure(ngx_str_t *lines, size_t variant)
 }
 
 
+static void
+fuzz_slices(ngx_queues_base_signed_t *request,
+    ngx_queues_base_verdict_e expected)
+{
+    size_t                    done;
+    ngx_str_t                 slice = ngx_null_string;
+    ngx_queues_base_sliced_t  sliced;
+
+    fuzz_assert(ngx_queues_base_sliced_open(&sliced, &fuzz_signer, request)
+                == NGX_OK);
+
+    for (done = 0; done < request->body.len; done += slice.len) {
+        slice.data = request->body.data + done;
+        slice.len = ngx_min(slice.len + 1, request->body.len - done);
+
+        fuzz_assert(ngx_queues_base_sliced_add(&sliced, &slice) == NGX_OK);
+    }
+
+    fuzz_assert(ngx_queues_base_sliced_verdict(&sliced) == expected);
+
+    ngx_queues_base_sliced_close(&sliced);
+}
+
+
 /* NGX_QUEUES_BASE_VALID only if the headers can be read and verified */
 
 static ngx_queues_base_verdict_e
@@ -87,8 +112,17 @@ fuzz_verify(ngx_str_t *values, ngx_str_t *lines, ngx_str_t *body,
     request->uri = lines[FUZZ_URI];
     request->body = *body;
 
-    return verdict == NGX_QUEUES_BASE_VALID
-           ? ngx_queues_base_scheme_verify(&fuzz_signer, request) : verdict;
+    if (verdict != NGX_QUEUES_BASE_VALID) {
+        return verdict;
+    }
+
+    verdict = ngx_queues_base_scheme_verify(&fuzz_signer, request);
+
+    if (ngx_queues_base_sliced_supports(&fuzz_signer.scheme)) {
+        fuzz_slices(request, verdict);
+    }
+
+    return verdict;
 }
 
 

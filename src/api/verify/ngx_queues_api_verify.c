@@ -5,6 +5,7 @@
 #include "../core/ngx_queues_api_sends.h"
 #include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
+#include "../../base/crypto/ngx_queues_base_sliced.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
 
 
@@ -231,54 +232,6 @@ ngx_queues_api_verify_head(ngx_queues_api_t *api)
 }
 
 
-/*
- * A body that was not loaded cannot be queued, but a fallback location may take
- * it.  It is then in memory only while it is verified.
- */
-
-static ngx_queues_base_verdict_e
-ngx_queues_api_verify_unloaded(ngx_queues_api_t *api,
-    ngx_queues_base_signer_t *signer, ngx_queues_base_signed_t *request)
-{
-    ngx_http_request_t *r = api->op->request;
-
-    off_t                      size, max;
-    ngx_str_t                  name;
-    ngx_uint_t                 status;
-    ngx_queues_base_verdict_e  verdict;
-
-    size = ngx_queues_http_body_size(r);
-
-    status = (api->op->body_status == NGX_QUEUES_HTTP_BODY_TOO_LARGE)
-             ? NGX_HTTP_REQUEST_ENTITY_TOO_LARGE : NGX_HTTP_SERVICE_UNAVAILABLE;
-
-    /* these texts are copied, or hashed up to four times for each secret */
-
-    max = (signer->scheme.flags
-           & (NGX_QUEUES_BASE_SCHEME_URL|NGX_QUEUES_BASE_SCHEME_PUBLIC))
-          ? (off_t) api->route->max : NGX_QUEUES_API_VERIFY_MAX;
-
-    if (size > max
-        || ((r->method & api->allow)
-            && ngx_queues_api_fallback(r, status, &name) == NULL))
-    {
-        return NGX_QUEUES_BASE_UNCHECKED;
-    }
-
-    request->body.len = (size_t) size;
-    request->body.data = ngx_alloc(request->body.len, r->connection->log);
-
-    verdict = (request->body.data
-               && ngx_queues_http_body_copy(r, request->body.data) == NGX_OK)
-              ? ngx_queues_base_scheme_verify(signer, request)
-              : NGX_QUEUES_BASE_UNCHECKED;
-
-    ngx_free(request->body.data);
-
-    return verdict;
-}
-
-
 static ngx_int_t
 ngx_queues_api_verify_bind(ngx_queues_api_t *api,
     ngx_queues_base_signed_t *request)
@@ -331,13 +284,91 @@ ngx_queues_api_verify_conclude(ngx_queues_api_t *api,
 }
 
 
-void
-ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_start_pt verified)
+/* 1 if a fallback location may take a body that was not loaded */
+
+static ngx_uint_t
+ngx_queues_api_verify_has_fallback(ngx_queues_api_t *api)
+{
+    ngx_http_request_t *r = api->op->request;
+
+    ngx_str_t   name;
+    ngx_uint_t  status;
+
+    status = (api->op->body_status == NGX_QUEUES_HTTP_BODY_TOO_LARGE)
+             ? NGX_HTTP_REQUEST_ENTITY_TOO_LARGE : NGX_HTTP_SERVICE_UNAVAILABLE;
+
+    /* another method is admitted only if 405 has a fallback */
+
+    return !(r->method & api->allow)
+           || ngx_queues_api_fallback(r, status, &name);
+}
+
+
+/* A body that found the buffers full is in memory only while it is verified. */
+
+static ngx_queues_base_verdict_e
+ngx_queues_api_verify_copy(ngx_http_request_t *r,
+    ngx_queues_base_signer_t *signer, ngx_queues_base_signed_t *request)
+{
+    ngx_queues_base_verdict_e  verdict;
+
+    request->body.len = (size_t) ngx_queues_http_body_size(r);
+    request->body.data = ngx_alloc(request->body.len, r->connection->log);
+
+    verdict = (request->body.data
+               && ngx_queues_http_body_copy(r, request->body.data) == NGX_OK)
+              ? ngx_queues_base_scheme_verify(signer, request)
+              : NGX_QUEUES_BASE_UNCHECKED;
+
+    ngx_free(request->body.data);
+
+    return verdict;
+}
+
+
+static void
+ngx_queues_api_verify_body(ngx_queues_api_t *api,
+    ngx_queues_base_signed_t *request)
 {
     ngx_queues_http_op_t *op = api->op;
     ngx_http_request_t *r = op->request;
     ngx_queues_base_signer_t *signer = &api->verifier->signature->signer;
 
+    ngx_queues_base_verdict_e  verdict;
+
+    request->body = op->body;
+    request->method = r->main->method_name;
+    request->uri = r->main->unparsed_uri;
+    request->host = r->headers_in.host ? r->headers_in.host->value
+                                       : r->headers_in.server;
+
+    verdict = NGX_QUEUES_BASE_UNCHECKED;
+
+    if (op->body_status == NGX_QUEUES_HTTP_BODY_OK) {
+        verdict = ngx_queues_base_scheme_verify(signer, request);
+
+    } else if (ngx_queues_api_verify_has_fallback(api)) {
+
+        if (op->body_status != NGX_QUEUES_HTTP_BODY_TOO_LARGE) {
+            verdict = ngx_queues_api_verify_copy(r, signer, request);
+
+        } else if (ngx_queues_base_sliced_supports(&signer->scheme)
+                   && ngx_queues_http_body_size(r) <= NGX_QUEUES_API_VERIFY_MAX
+                   && ngx_queues_api_slices_start(api, request,
+                                                 ngx_queues_api_verify_conclude)
+                      == NGX_OK)
+        {
+            return;
+        }
+    }
+
+    ngx_queues_api_verify_conclude(api, request, verdict);
+}
+
+
+void
+ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_start_pt verified)
+{
     ngx_queues_base_signed_t   request;
     ngx_queues_base_verdict_e  verdict;
 
@@ -352,18 +383,11 @@ ngx_queues_api_verify(ngx_queues_api_t *api, ngx_queues_api_start_pt verified)
     if (verdict == NGX_QUEUES_BASE_VALID
         && !ngx_queues_api_verify_is(api, NGX_QUEUES_BASE_SCHEME_TOKEN))
     {
-        request.body = op->body;
-        request.method = r->main->method_name;
-        request.uri = r->main->unparsed_uri;
-        request.host = r->headers_in.host ? r->headers_in.host->value
-                                          : r->headers_in.server;
+        ngx_queues_api_verify_body(api, &request);
 
-        verdict = (op->body_status == NGX_QUEUES_HTTP_BODY_OK)
-                  ? ngx_queues_base_scheme_verify(signer, &request)
-                  : ngx_queues_api_verify_unloaded(api, signer, &request);
+    } else {
+        ngx_queues_api_verify_conclude(api, &request, verdict);
     }
-
-    ngx_queues_api_verify_conclude(api, &request, verdict);
 }
 
 

@@ -46,7 +46,8 @@ ngx_int_t ngx_queues_api_verify_head(ngx_queues_api_t *api);
 
 /*
  * Verifies a request whose body was read.  Calls "verified" for an authentic
- * event, and responds to any other request.
+ * event, and responds to any other request.  For a large body, either happens
+ * after this has returned.
  */
 void ngx_queues_api_verify(ngx_queues_api_t *api,
     ngx_queues_api_start_pt verified);

@@ -77,6 +77,18 @@ ngx_queues_base_mac(ngx_queues_base_digest_e digest, const ngx_str_t *key,
 }
 
 
+EVP_MAC_CTX *
+ngx_queues_base_mac_open(ngx_queues_base_digest_e digest, const ngx_str_t *key)
+{
+    EVP_MAC_CTX  *ctx;
+
+    ctx = ngx_queues_base_mac_context(digest);
+
+    return (ctx && EVP_MAC_init(ctx, key->data, key->len, NULL) == 1)
+           ? EVP_MAC_CTX_dup(ctx) : NULL;
+}
+
+
 ngx_int_t
 ngx_queues_base_mac_forget(ngx_queues_base_digest_e digest)
 {

@@ -9,6 +9,7 @@
 #include <ngx_core.h>
 
 #include <openssl/sha.h>
+#include <openssl/types.h>
 
 
 #define NGX_QUEUES_BASE_MAC_MAX  64
@@ -46,6 +47,10 @@ extern const char *const  ngx_queues_base_digests[NGX_QUEUES_BASE_NDIGESTS + 1];
 ngx_int_t ngx_queues_base_mac(ngx_queues_base_digest_e digest,
     const ngx_str_t *key, const ngx_str_t *parts, ngx_uint_t n,
     ngx_queues_base_mac_t *mac);
+
+/* The same as a context, which the caller updates and frees; or NULL. */
+EVP_MAC_CTX *ngx_queues_base_mac_open(ngx_queues_base_digest_e digest,
+    const ngx_str_t *key);
 
 /* Overwrites that copy. */
 ngx_int_t ngx_queues_base_mac_forget(ngx_queues_base_digest_e digest);

@@ -6,9 +6,6 @@
 #include <openssl/crypto.h>
 
 
-/* of a signed text: five placeholders, and the literals around them */
-#define NGX_QUEUES_BASE_SCHEME_PARTS  (10 + NGX_QUEUES_BASE_SCHEME_URL_PARTS)
-
 /* bytes of a decoded signature; the longest is ECDSA's */
 #define NGX_QUEUES_BASE_SCHEME_SIGNATURE  72
 
@@ -211,9 +208,7 @@ ngx_queues_base_scheme_next(const ngx_queues_base_scheme_t *scheme,
 }
 
 
-/* counts the signatures in the header that equal the MAC, or all for NULL */
-
-static ngx_uint_t
+ngx_uint_t
 ngx_queues_base_scheme_count(ngx_queues_base_signed_t *request,
     ngx_queues_base_mac_t *mac)
 {
@@ -292,9 +287,7 @@ ngx_queues_base_scheme_url(ngx_queues_base_signer_t *signer,
 }
 
 
-/* returns the number of parts of the signed text */
-
-static ngx_uint_t
+ngx_uint_t
 ngx_queues_base_scheme_text(ngx_queues_base_signed_t *request, ngx_str_t *parts)
 {
     ngx_str_t   rest;

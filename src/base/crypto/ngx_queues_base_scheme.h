@@ -29,6 +29,9 @@
 #define NGX_QUEUES_BASE_SCHEME_URL_PARTS    4
 #define NGX_QUEUES_BASE_SCHEME_BINDING_LEN  32
 
+/* of a signed text: five placeholders, and the literals around them */
+#define NGX_QUEUES_BASE_SCHEME_PARTS  (10 + NGX_QUEUES_BASE_SCHEME_URL_PARTS)
+
 /* a scheme's flags */
 #define NGX_QUEUES_BASE_SCHEME_BASE64      0x0001  /* the MAC; otherwise hex */
 #define NGX_QUEUES_BASE_SCHEME_BASE64_KEY  0x0002  /* after any "whsec_" */
@@ -164,6 +167,14 @@ ngx_int_t ngx_queues_base_scheme_bind(ngx_queues_base_signed_t *request,
  */
 ngx_int_t ngx_queues_base_scheme_restore(ngx_queues_base_signer_t *signer,
     ngx_queues_base_signed_t *request, ngx_str_t *binding);
+
+/* Lists the parts of the signed text, and returns their number. */
+ngx_uint_t ngx_queues_base_scheme_text(ngx_queues_base_signed_t *request,
+    ngx_str_t *parts);
+
+/* Counts the signatures in the header that equal the MAC, or all for NULL. */
+ngx_uint_t ngx_queues_base_scheme_count(ngx_queues_base_signed_t *request,
+    ngx_queues_base_mac_t *mac);
 
 /* Verifies the signature of the scheme's text, for each form of the URL. */
 ngx_queues_base_verdict_e ngx_queues_base_scheme_compare(
