@@ -3,6 +3,15 @@
 #include "ngx_queues_api_site.h"
 
 
+/* in the request's pool, because the operation can end before the fallback */
+typedef struct {
+    ngx_http_request_t        *request;
+    ngx_queues_traffic_key_t   key;
+    ngx_uint_t                 status;          /* the queue's */
+    ngx_str_t                  location;
+} ngx_queues_api_passed_on_t;
+
+
 static void
 ngx_queues_api_send_key_by_id(ngx_str_t *ref, ngx_queues_traffic_key_t *key)
 {
@@ -82,7 +91,7 @@ ngx_queues_api_send_rejected(ngx_queues_api_t *api, ngx_uint_t status,
         return 0;
     }
 
-    /* a fallback location handles the request */
+    /* the outcome of its fallback location counts instead */
 
     if (api->respond && ngx_queues_api_fallback(api->op->request, status, &name))
     {
@@ -119,6 +128,78 @@ ngx_queues_api_send_failed(ngx_queues_api_t *api, ngx_queues_api_told_t *told)
                             || told->error == NGX_QUEUES_API_PERMISSION_DENIED
                             ? NGX_QUEUES_CAUSE_CREDENTIAL
                             : api->cause, &told->message);
+}
+
+
+static void
+ngx_queues_api_send_fallback_ended(void *data)
+{
+    ngx_queues_api_passed_on_t *passed = data;
+    ngx_http_request_t *r = passed->request;
+
+    u_char                   buf[NGX_QUEUES_TRAFFIC_MESSAGE_MAX];
+    ngx_str_t                message = { 0, buf };
+    ngx_uint_t               status;
+    ngx_queues_conf_main_t  *qmcf;
+
+    qmcf = ngx_http_get_module_main_conf(r, ngx_queues_module);
+    status = r->headers_out.status;
+
+    /* unless error_page has a bare "=", it hides the application's status */
+
+    if (r->err_status && r->upstream && r->upstream->header_sent) {
+        status = r->upstream->headers_in.status_n;
+    }
+
+    /* without the successes, rare failures would seem to come in a row */
+
+    if (status >= NGX_HTTP_OK && status < NGX_HTTP_BAD_REQUEST) {
+        ngx_queues_traffic_succeed(qmcf, &passed->key);
+    }
+
+    if (status < NGX_HTTP_INTERNAL_SERVER_ERROR) {
+        return;
+    }
+
+    message.len = ngx_snprintf(buf, sizeof(buf),
+                               "The queue could not take the request (%ui), "
+                               "and the fallback \"%V\" failed (%ui).",
+                               passed->status, &passed->location, status) - buf;
+
+    (void) ngx_queues_traffic_fail(qmcf, &passed->key, NGX_QUEUES_CAUSE_OTHER,
+                                   &message);
+
+    ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
+                  "queue \"%V/%V\" could not take the request (%ui), and the "
+                  "fallback \"%V\" failed (%ui)", &passed->key.project,
+                  &passed->key.name, passed->status, &passed->location, status);
+}
+
+
+ngx_int_t
+ngx_queues_api_send_passed_on(ngx_queues_api_t *api, ngx_uint_t status,
+    ngx_str_t *location)
+{
+    ngx_http_cleanup_t          *cln;
+    ngx_queues_api_passed_on_t   passed = {
+        .request = api->op->request, .status = status, .location = *location
+    };
+
+    /* an error such as 405 would not count without a fallback either */
+
+    if (!api->is_rejected || !ngx_queues_api_send_key(api, &passed.key)) {
+        return NGX_OK;
+    }
+
+    cln = ngx_http_cleanup_add(passed.request, sizeof(passed));
+    if (cln == NULL) {
+        return NGX_ERROR;
+    }
+
+    cln->handler = ngx_queues_api_send_fallback_ended;
+    ngx_memcpy(cln->data, &passed, sizeof(passed));
+
+    return NGX_OK;
 }
 
 

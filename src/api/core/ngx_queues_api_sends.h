@@ -30,6 +30,13 @@ void ngx_queues_api_send_failed(ngx_queues_api_t *api,
 ngx_uint_t ngx_queues_api_send_rejected(ngx_queues_api_t *api,
     ngx_uint_t status, ngx_queues_cause_e cause, ngx_str_t *message);
 
+/*
+ * Call this before a request with this error goes to a fallback location, whose
+ * outcome then counts instead.  NGX_ERROR when out of memory.
+ */
+ngx_int_t ngx_queues_api_send_passed_on(ngx_queues_api_t *api,
+    ngx_uint_t status, ngx_str_t *location);
+
 /* Counts the result of a schedule's run, which has no request. */
 void ngx_queues_api_send_scheduled(ngx_queues_conf_main_t *qmcf, ngx_str_t *ref,
     ngx_queues_store_result_t *result);

@@ -2,6 +2,7 @@
 /* The fallback locations of queues_enqueue. */
 
 #include "ngx_queues_api_enqueue.h"
+#include "../core/ngx_queues_api_sends.h"
 #include "../core/ngx_queues_api_site.h"
 
 
@@ -27,7 +28,10 @@ ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,
     r = api->op->request;
     page = ngx_queues_api_fallback(r, status, &name);
 
-    if (page == NULL || ngx_queues_api_fallback_headers_record(r) != NGX_OK) {
+    if (page == NULL
+        || ngx_queues_api_fallback_headers_record(r) != NGX_OK
+        || ngx_queues_api_send_passed_on(api, status, &name) != NGX_OK)
+    {
         ngx_queues_http_answer(api->op, status, json);
         return;
     }
