@@ -87,6 +87,21 @@ subtest 'the backlog is bounded' => sub {
        'until they are delivered');
 };
 
+subtest "the providers' location for GitHub" => sub {
+    my ($signature, $location) = grep { /github/ } split /\n/,
+        block('docs/webhooks/providers.md', qr/verify=stripe/);
+    my $push = 'x' x 1_300_000;
+
+    spurt("$dir/github.secret", "secret\n", 0600);
+    configure($signature . $example =~ s/location \/webhooks \{.*?\}/$location/sr);
+    $app->on('*', { status => 200, body => 'direct' });
+
+    my $response = $sender->post('/webhooks/github', $push, headers => {
+        'X-Hub-Signature-256' => 'sha256=' . hmac_sha256_hex($push, 'secret') });
+
+    is($response->{body}, 'direct', 'an event over 1 MiB reaches the application');
+};
+
 subtest "the guide's fallback" => sub {
     my ($signature, $locations) = split /\n/,
         block('docs/webhooks/receive.md', qr/error_page/), 2;
