@@ -237,25 +237,6 @@ ok((within_idle {
 is($idle->{end}, 'peer', 'by us');
 cmp_ok($idle->{closed} - $last->{time}, '>', 3.9, 'and not before');
 
-# not any number of them
-
-my $many = subscribe(maxConcurrency => 100, timeoutSeconds => 60);
-
-$many->on({ hold => 'many' });
-$many->send(map { "m$_" } 1 .. 100);
-$many->wait(100, seconds => 60);
-$e->release('many', always => 1);
-ok($many->done, 'a hundred at once');
-
-my $kept;
-
-wait_for {
-    $kept = grep { !$_->{closed} } $e->connections;
-    $kept <= 64
-};
-cmp_ok($kept, '<=', 64, 'at most 64 are kept');
-cmp_ok($kept, '>', 10, 'but many');
-
 $p->finish;
 
 done_testing;

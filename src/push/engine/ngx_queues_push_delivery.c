@@ -192,6 +192,7 @@ ngx_queues_push_delivery_start(ngx_queues_push_delivery_t *d)
         .conf = ngx_queues_push_engine.conf,
         .endpoint = &d->config->endpoint,
         .target = d->config->target,
+        .turns = &d->config->turns,
         .headers = d->config->headers,
         .queue = d->config->queue,
         .subscription = d->config->name,

@@ -149,6 +149,9 @@ struct ngx_queues_push_config_s {
                                                /* seconds, 0: for good */
     ngx_queues_push_pubsub_t      pubsub;
 
+    ngx_queues_push_turns_t       turns;       /* not in the job, which an
+                                                  attempt can outlive */
+
     ngx_uint_t                    ready;       /* unsigned  ready:1; requests
                                                   can be made */
 };

@@ -120,7 +120,8 @@ ngx_queues_push_slots_connections(void)
 
     available = ngx_cycle->free_connection_n
                 + ngx_cycle->reusable_connections_n;
-    withheld = ngx_queues_push_slot_counts[NGX_QUEUES_PUSH_SLOT_CLAIM];
+    withheld = ngx_queues_push_slot_counts[NGX_QUEUES_PUSH_SLOT_CLAIM]
+               + ngx_queues_push_wait_unconnected();
 
     /* beyond the configured limit, a busy site keeps the last quarter */
 

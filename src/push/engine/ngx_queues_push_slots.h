@@ -15,7 +15,7 @@
  *   last second opens only one attempt.
  * - Subscriptions whose last attempt timed out share half of the slots.
  * - Until an endpoint responds, its subscription opens at most two connections
- *   at a time.  Each event loop iteration runs only one TLS handshake step.
+ *   at a time.  Subscriptions take turns at TLS handshakes.
  */
 
 #ifndef _NGX_QUEUES_PUSH_SLOTS_H_INCLUDED_

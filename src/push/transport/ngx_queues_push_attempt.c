@@ -108,7 +108,10 @@ ngx_queues_push_attempt_turn_handler(ngx_event_t *ev)
         return;
     }
 
-    if (ngx_queues_push_background_create(a) != NGX_OK) {
+    if (a->state == NGX_QUEUES_PUSH_WAIT) {
+        ngx_queues_push_upstream_start(a);
+
+    } else if (ngx_queues_push_background_create(a) != NGX_OK) {
         ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_CONNECTION,
                                      "The request could not be prepared.");
         return;
@@ -247,6 +250,8 @@ ngx_queues_push_attempt_deadline_handler(ngx_event_t *ev)
         [NGX_QUEUES_PUSH_NEW] = "The DNS lookup for the endpoint timed out.",
         [NGX_QUEUES_PUSH_RESOLVE] =
             "The DNS lookup for the endpoint timed out.",
+        [NGX_QUEUES_PUSH_WAIT] =
+            "nginx was busy with other TLS handshakes until the timeout.",
         [NGX_QUEUES_PUSH_CONNECT] = "Connecting to the endpoint timed out.",
         [NGX_QUEUES_PUSH_HANDSHAKE] =
             "The TLS handshake with the endpoint timed out.",
@@ -459,6 +464,7 @@ ngx_queues_push_attempt_stop(ngx_queues_push_attempt_t *a)
         a->ctx = NULL;
     }
 
+    ngx_queues_push_wait_remove(a);
     ngx_queues_push_background_stop(a);
 
     ngx_queues_net_event_cancel(&a->deadline);
@@ -512,6 +518,7 @@ ngx_int_t
 ngx_queues_push_attempts_init(ngx_cycle_t *cycle)
 {
     ngx_queues_push_pool_init(cycle);
+    ngx_queues_push_wait_init(cycle);
 
     return ngx_queues_push_background_init(cycle);
 }

@@ -61,11 +61,29 @@ typedef void (*ngx_queues_push_done_pt)(void *data,
 typedef u_char *(*ngx_queues_push_lines_pt)(void *data, u_char *p);
 
 
+/* a subscription's attempts that wait for the same kind of turn */
+typedef struct {
+    ngx_queue_t                   link;        /* in a round */
+    ngx_queue_t                   attempts;    /* the oldest first */
+    ngx_uint_t                    count;       /* 0: both above are unset */
+} ngx_queues_push_waiters_t;
+
+
+/* A subscription's state in the wait list for handshakes.  It starts zeroed. */
+typedef struct {
+    ngx_queues_push_waiters_t     connects;
+    ngx_queues_push_waiters_t     steps;
+    ngx_uint_t                    round;       /* of its last turn */
+    ngx_uint_t                    steps_taken; /* in that round */
+} ngx_queues_push_turns_t;
+
+
 /* what it points to lives until done is called, or the attempt aborted */
 typedef struct {
     ngx_queues_conf_push_t       *conf;
     ngx_queues_base_endpoint_t   *endpoint;
     ngx_queues_conf_target_t     *target;      /* NULL: use the endpoint */
+    ngx_queues_push_turns_t      *turns;
     ngx_str_t                     headers;     /* lines, each with its CRLF */
     ngx_msec_t                    timeout;     /* from the start to the end of
                                                   the answer */
@@ -121,6 +139,9 @@ ngx_uint_t ngx_queues_push_attempts_exit(void);
 
 /* The lower of worker_connections and the worker's limit on open files. */
 ngx_uint_t ngx_queues_push_max_connections(ngx_cycle_t *cycle);
+
+/* How many attempts wait for their turn to connect. */
+ngx_uint_t ngx_queues_push_wait_unconnected(void);
 
 /* No connection is kept from now on: the worker is shutting down. */
 void ngx_queues_push_pool_drain(void);

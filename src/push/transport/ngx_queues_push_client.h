@@ -30,6 +30,7 @@
 typedef enum {
     NGX_QUEUES_PUSH_NEW = 0,
     NGX_QUEUES_PUSH_RESOLVE,
+    NGX_QUEUES_PUSH_WAIT,                  /* for its turn to connect */
     NGX_QUEUES_PUSH_CONNECT,
     NGX_QUEUES_PUSH_HANDSHAKE,
     NGX_QUEUES_PUSH_SEND,
@@ -122,7 +123,8 @@ struct ngx_queues_push_attempt_s {
     ngx_uint_t                     naddrs;
     ngx_uint_t                     current;
 
-    ngx_event_t                    turn;     /* begins it, and calls done */
+    ngx_event_t                    turn;     /* begins it, offers it an idle
+                                                connection, and calls done */
     ngx_event_t                    deadline;
     ngx_msec_t                     started;
     ngx_str_t                      error_message;
@@ -140,6 +142,10 @@ struct ngx_queues_push_attempt_s {
     ngx_event_handler_pt           nginx_handler;
     ngx_err_t                      connect_error;
     int                            alert;    /* of TLS, 0: none came */
+
+    ngx_queues_push_waiters_t     *waiters;  /* NULL: not in the wait list */
+    ngx_queue_t                    wait_link;
+    ngx_event_t                   *step;     /* NULL: it waits to connect */
 
     unsigned                       sent:1;
     unsigned                       reused:1;
@@ -214,12 +220,27 @@ ngx_int_t ngx_queues_push_replay(ngx_http_request_t *r,
 /* _target.c: starts the upstream once all addresses of a URL are checked */
 void ngx_queues_push_target_start(ngx_http_request_t *r);
 
-/* _upstream.c */
+/*
+ * _upstream.c.  If the attempt needs a TLS handshake, start leaves it in the
+ * wait list, and resume continues when it is its turn.
+ */
 void ngx_queues_push_upstream_start(ngx_queues_push_attempt_t *a);
+void ngx_queues_push_upstream_resume(ngx_queues_push_attempt_t *a);
 
-/* _peer.c */
+/*
+ * _wait.c.  step is the connection's event, or NULL to wait for a turn to
+ * connect.  add and remove are idempotent.  offer wakes the first unconnected
+ * attempt that may use the idle connection.
+ */
+void ngx_queues_push_wait_init(ngx_cycle_t *cycle);
+void ngx_queues_push_wait_add(ngx_queues_push_attempt_t *a, ngx_event_t *step);
+void ngx_queues_push_wait_remove(ngx_queues_push_attempt_t *a);
+void ngx_queues_push_wait_offer(ngx_queues_push_kept_t *kept);
+
+/* _peer.c.  step passes an event of a new connection to nginx. */
 ngx_int_t ngx_queues_push_peer_init(ngx_http_request_t *r,
     ngx_http_upstream_srv_conf_t *us);
+void ngx_queues_push_peer_step(ngx_queues_push_attempt_t *a, ngx_event_t *ev);
 void ngx_queues_push_peer_close(ngx_connection_t *c);
 
 /*
@@ -228,7 +249,6 @@ void ngx_queues_push_peer_close(ngx_connection_t *c);
  */
 ngx_int_t ngx_queues_push_tls_prepare(ngx_peer_connection_t *pc, void *data);
 void ngx_queues_push_tls_save_session(ngx_peer_connection_t *pc, void *data);
-ngx_uint_t ngx_queues_push_tls_turn(ngx_event_t *ev);
 const char *ngx_queues_push_tls_verify(ngx_queues_push_attempt_t *a);
 const char *ngx_queues_push_tls_alert(ngx_queues_push_attempt_t *a);
 const char *ngx_queues_push_tls_error(ngx_queues_push_attempt_t *a);
@@ -255,11 +275,16 @@ void ngx_queues_push_fields_copy(ngx_queues_push_response_t *response,
     ngx_list_t *headers);
 
 /*
- * _pool.c: kept connections.  take returns NULL where there is none that the
- * attempt may use, keep NGX_DECLINED where the caller is to close it.
+ * _pool.c: kept connections.  match returns the index of the connection's
+ * address in a->addrs, or NGX_DECLINED if the attempt may not use it.  find
+ * sets a->kept to an open one that matches, or to NULL; take must follow in the
+ * same event.  keep returns NGX_DECLINED if the caller is to close it.
  */
 void ngx_queues_push_pool_init(ngx_cycle_t *cycle);
-ngx_connection_t *ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a);
+ngx_int_t ngx_queues_push_pool_match(ngx_queues_push_kept_t *kept,
+    ngx_queues_push_attempt_t *a);
+void ngx_queues_push_pool_find(ngx_queues_push_attempt_t *a);
+ngx_connection_t *ngx_queues_push_pool_take(ngx_queues_push_kept_t *kept);
 ngx_int_t ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a);
 
 

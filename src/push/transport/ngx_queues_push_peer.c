@@ -63,10 +63,8 @@ ngx_queues_push_peer_get(ngx_peer_connection_t *pc, void *data)
 
     ngx_addr_t  *addr;
 
-    a->kept = NULL;
-
-    if (a->state == NGX_QUEUES_PUSH_RESOLVE) {
-        a->connection = ngx_queues_push_pool_take(a);
+    if (a->kept) {
+        a->connection = ngx_queues_push_pool_take(a->kept);
     }
 
     a->state = NGX_QUEUES_PUSH_CONNECT;
@@ -201,9 +199,23 @@ ngx_queues_push_peer_handler(ngx_event_t *ev)
         }
     }
 
-    if (r->upstream->ssl && !ev->timedout && !ngx_queues_push_tls_turn(ev)) {
+    if (r->upstream->ssl && !ev->timedout) {
+        ngx_queues_push_wait_add(a, ev);
         return;
     }
+
+    ngx_queues_push_peer_step(a, ev);
+}
+
+
+void
+ngx_queues_push_peer_step(ngx_queues_push_attempt_t *a, ngx_event_t *ev)
+{
+    ngx_connection_t    *c;
+    ngx_http_request_t  *r;
+
+    c = ev->data;
+    r = c->data;
 
     c->read->handler = a->nginx_handler;
     c->write->handler = a->nginx_handler;
@@ -220,6 +232,8 @@ ngx_queues_push_peer_free(ngx_peer_connection_t *pc, void *data,
 {
     ngx_queues_push_attempt_t *a = data;
 
+    ngx_queues_push_wait_remove(a);
+
     if (!a->ended) {
         ngx_queues_push_peer_failed(a);
     }
@@ -230,6 +244,7 @@ ngx_queues_push_peer_free(ngx_peer_connection_t *pc, void *data,
         ngx_queues_push_peer_close(a->connection);
     }
 
+    a->kept = NULL;
     a->connection = NULL;
     pc->connection = NULL;
 }

@@ -9,7 +9,7 @@
 #include "ngx_queues_push_client.h"
 
 
-#define NGX_QUEUES_PUSH_KEPT_MAX  64
+#define NGX_QUEUES_PUSH_KEPT_MAX  512
 
 
 /* in the connection's pool, also while an attempt uses it */
@@ -23,8 +23,6 @@ struct ngx_queues_push_kept_s {
 };
 
 
-static ngx_uint_t ngx_queues_push_pool_matches(ngx_queues_push_kept_t *kept,
-    ngx_queues_push_attempt_t *a);
 static ngx_uint_t ngx_queues_push_pool_clean(ngx_queues_push_attempt_t *a);
 static ngx_queues_push_kept_t *ngx_queues_push_pool_create(
     ngx_queues_push_attempt_t *a);
@@ -69,18 +67,18 @@ ngx_queues_push_pool_init(ngx_cycle_t *cycle)
     connections = ngx_queues_push_max_connections(cycle);
 
     ngx_queues_push_pool_max = ngx_min(NGX_QUEUES_PUSH_KEPT_MAX,
-                                       connections / 8 + 1);
+                                       ngx_max(connections / 8, 1));
 
     ngx_queues_push_pool_quiet = *cycle->log;
     ngx_queues_push_attempt_quiet(&ngx_queues_push_pool_quiet);
 }
 
 
-ngx_connection_t *
-ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a)
+void
+ngx_queues_push_pool_find(ngx_queues_push_attempt_t *a)
 {
+    ngx_int_t                address;
     ngx_queue_t             *q, *next;
-    ngx_connection_t        *c;
     ngx_queues_push_kept_t  *kept;
 
     for (q = ngx_queue_head(&ngx_queues_push_pool);
@@ -90,35 +88,45 @@ ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a)
         next = ngx_queue_next(q);
         kept = ngx_queue_data(q, ngx_queues_push_kept_t, queue);
 
-        if (!ngx_queues_push_pool_matches(kept, a)) {
+        address = ngx_queues_push_pool_match(kept, a);
+
+        if (address == NGX_DECLINED) {
             continue;
         }
 
-        c = kept->connection;
-
-        if (!ngx_queues_push_pool_silent(c)) {
+        if (!ngx_queues_push_pool_silent(kept->connection)) {
             ngx_queues_push_pool_close(kept);
             continue;
         }
 
-        ngx_queue_remove(q);
-        ngx_queues_push_pool_n--;
-
-        ngx_reusable_connection(c, 0);
-
-        ngx_del_timer(c->read);
-        c->read->cancelable = 0;
-        c->idle = 0;
-        c->sent = 0;
-
         a->kept = kept;
+        a->current = (ngx_uint_t) address;
 
-        return c;
+        return;
     }
 
-    a->current = 0;
+    a->kept = NULL;
+}
 
-    return NULL;
+
+ngx_connection_t *
+ngx_queues_push_pool_take(ngx_queues_push_kept_t *kept)
+{
+    ngx_connection_t  *c;
+
+    c = kept->connection;
+
+    ngx_queue_remove(&kept->queue);
+    ngx_queues_push_pool_n--;
+
+    ngx_reusable_connection(c, 0);
+
+    ngx_del_timer(c->read);
+    c->read->cancelable = 0;
+    c->idle = 0;
+    c->sent = 0;
+
+    return c;
 }
 
 
@@ -127,8 +135,8 @@ ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a)
  * was one.
  */
 
-static ngx_uint_t
-ngx_queues_push_pool_matches(ngx_queues_push_kept_t *kept,
+ngx_int_t
+ngx_queues_push_pool_match(ngx_queues_push_kept_t *kept,
     ngx_queues_push_attempt_t *a)
 {
     ngx_uint_t   i;
@@ -138,7 +146,7 @@ ngx_queues_push_pool_matches(ngx_queues_push_kept_t *kept,
         || kept->host.len != a->host.len
         || ngx_memcmp(kept->host.data, a->host.data, a->host.len) != 0)
     {
-        return 0;
+        return NGX_DECLINED;
     }
 
     for (i = 0; i < a->naddrs; i++) {
@@ -148,12 +156,11 @@ ngx_queues_push_pool_matches(ngx_queues_push_kept_t *kept,
                              addr->sockaddr, addr->socklen, 1)
             == NGX_OK)
         {
-            a->current = i;
-            return 1;
+            return (ngx_int_t) i;
         }
     }
 
-    return 0;
+    return NGX_DECLINED;
 }
 
 
@@ -210,6 +217,8 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
     /* who needs a connection may have this one's place */
 
     ngx_reusable_connection(c, 1);
+
+    ngx_queues_push_wait_offer(kept);
 
     return NGX_OK;
 }

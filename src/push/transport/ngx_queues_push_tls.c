@@ -4,14 +4,6 @@
 
 static void ngx_queues_push_tls_info(const ngx_ssl_conn_t *ssl_conn, int where,
     int ret);
-static void ngx_queues_push_tls_next(ngx_event_t *ev);
-
-
-/* posted while this turn of the event loop has had its step */
-
-static ngx_event_t  ngx_queues_push_tls_next_event = {
-    .handler = ngx_queues_push_tls_next
-};
 
 
 ngx_int_t
@@ -88,41 +80,6 @@ ngx_queues_push_tls_alert(ngx_queues_push_attempt_t *a)
            ? "certificate required" : SSL_alert_desc_string_long(a->alert);
 
     return ngx_queues_push_attempt_text(a, "The endpoint ended TLS", text);
-}
-
-
-/*
- * A step of a handshake takes some hundred microseconds.  Where an endpoint is
- * given a hundred deliveries at once, all others would wait until it is through
- * with them, so each turn of the event loop has one step.  0: the event is
- * posted for a later one.
- */
-
-ngx_uint_t
-ngx_queues_push_tls_turn(ngx_event_t *ev)
-{
-    ngx_event_t  *next;
-
-    next = &ngx_queues_push_tls_next_event;
-
-    if (next->posted) {
-        ngx_post_event(ev, &ngx_posted_next_events);
-        return 0;
-    }
-
-    next->log = ngx_cycle->log;
-
-    ngx_post_event(next, &ngx_posted_next_events);
-
-    return 1;
-}
-
-
-/* that it is not posted any more is all */
-
-static void
-ngx_queues_push_tls_next(ngx_event_t *ev)
-{
 }
 
 

@@ -7,6 +7,7 @@
 #include "ngx_queues_push_client.h"
 
 
+static void ngx_queues_push_upstream_init(ngx_queues_push_attempt_t *a);
 static ngx_int_t ngx_queues_push_upstream_create_request(ngx_http_request_t *r);
 static ngx_int_t ngx_queues_push_upstream_output(void *data, ngx_chain_t *in);
 static ngx_int_t ngx_queues_push_upstream_process(ngx_http_request_t *r);
@@ -23,6 +24,36 @@ static ngx_http_upstream_srv_conf_t  ngx_queues_push_upstream = {
 
 void
 ngx_queues_push_upstream_start(ngx_queues_push_attempt_t *a)
+{
+    ngx_queues_push_pool_find(a);
+
+    if (a->kept == NULL && a->request.endpoint->tls) {
+        a->state = NGX_QUEUES_PUSH_WAIT;
+        ngx_queues_push_wait_add(a, NULL);
+        return;
+    }
+
+    ngx_queues_push_wait_remove(a);
+    ngx_queues_push_upstream_init(a);
+}
+
+
+void
+ngx_queues_push_upstream_resume(ngx_queues_push_attempt_t *a)
+{
+    /* a pending offer of an idle connection must not start it again */
+
+    ngx_queues_net_event_cancel(&a->turn);
+
+    ngx_queues_push_pool_find(a);
+    ngx_queues_push_upstream_init(a);
+
+    ngx_http_run_posted_requests(&a->background.connection);
+}
+
+
+static void
+ngx_queues_push_upstream_init(ngx_queues_push_attempt_t *a)
 {
     ngx_http_request_t        *r;
     ngx_http_upstream_t       *u;
