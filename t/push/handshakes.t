@@ -25,6 +25,16 @@ END
 my $release = sub { $p->dns->release };
 my $step = qr/SSL_do_handshake: /;
 
+# Its last attempts must not count in the next test.
+
+sub remove {
+    my ($s) = @_;
+
+    $s->delete;
+
+    return wait_for { $s->counts =~ / 0 0$/ };
+}
+
 sub steps_before_last {
     my ($text) = @_;
 
@@ -52,7 +62,7 @@ sub visit_during_backlog {
         $_->write("GET $path HTTP/1.0\r\nAuthorization: Basic YTpi\r\n\r\n") for @visitors;
     });
     wait_for { (() = $p->trace =~ /GET $path/g) == $count };
-    $s->delete;
+    remove($s);
 
     return steps_before_last("GET $path");
 }
@@ -82,7 +92,7 @@ subtest 'an event beside a backlog for an endpoint that closes its connections' 
         cmp_ok($before, '<', 10, "after few other deliveries: $before");
     }
 
-    $busy->delete;
+    remove($busy);
 };
 
 subtest '100 events for one quick host' => sub {
@@ -95,6 +105,20 @@ subtest '100 events for one quick host' => sub {
     my $handshakes = uniq map { $_->{connection} } $p->arrivals;
 
     cmp_ok($handshakes, '<', 30, "with few handshakes: $handshakes");
+};
+
+subtest 'an idle connection is handed over without a turn' => sub {
+    my @busy = map { $p->backlog(20, port => $p->own_port, path => '/close') } 1 .. 3;
+    my $s = $p->backlog(20, port => $p->own_port);
+
+    $p->at_once($release);
+    ok($s->done, '20 events are delivered');
+
+    my @paths = map { $_->{path} } $p->arrivals;
+
+    pop @paths while $paths[-1] eq '/close';
+    cmp_ok(@paths - 20, '<', 30, 'in fewer than 10 rounds of three other subscriptions');
+    remove($_) for @busy;
 };
 
 subtest 'an idle connection is only for the same name and port' => sub {
