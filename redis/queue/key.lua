@@ -20,7 +20,7 @@
 --           and the due messages without a group.
 --     g     hash, if groups have a limit: group → the slots that it holds, and
 --           the id of a running message → its group.  In any queue, it also
---           has the places of replacements: keyed/places.lua.
+--           has the fields of keyed/places.lua and groups/missed.lua.
 --
 -- An id is the stream id "ms-seq", with the prefix "z" in the delayed stream.
 -- Ids never repeat, even if the clock goes back: a purge saves the highest one

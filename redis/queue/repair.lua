@@ -35,7 +35,7 @@
 --                            forgotten (not reported).
 --     jk                     Job keys are forgotten, and their messages stay
 --                            (not reported).
---     jp, standard g         Replacements lose their places (not reported).
+--     jp, standard g         Places and missed turns are lost (not reported).
 --     bh, bt, br, bq         See docs/internals/backlog.md.
 
 local Repair = ...

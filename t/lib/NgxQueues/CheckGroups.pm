@@ -25,7 +25,7 @@ sub generation {
         $held{ $slots{$id} }++;
     }
 
-    for my $group (grep { !/\A[pz]/ } sort keys %{ { %slots, %held } }) {
+    for my $group (grep { !/\A[ptz]/ } sort keys %{ { %slots, %held } }) {
         push @problems, "group $group has a wrong count of slots"
             if ($slots{$group} // 0) != ($held{$group} // -1);
     }

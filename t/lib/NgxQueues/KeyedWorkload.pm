@@ -29,7 +29,7 @@ sub new {
     my $queue = NgxQueues::Queue->new($node, project => $project,
                                       visibilityTimeoutSeconds => 3600, %settings);
     my $is_fair = $settings{fairGroups} || $settings{maxInFlightPerGroup};
-    my %options = map { $_ => $is_fair ? pick({}, { groupId => 'a' }, { groupId => 'b' }) : {} }
+    my %options = map { $_ => $is_fair ? pick({}, { groupId => 'a' }, { groupId => $_ }) : {} }
                   @KEYS;
 
     # More urgent jobs would starve the others by design.
@@ -86,6 +86,7 @@ sub run {
     for (1 .. $ROUNDS) {
         $redis->advance(60);
         $self->send_round(@clients);
+        $runs{$_}++ for $self->work(pick(@clients), 2);
         $redis->advance(6);
 
         my $size = pick(1, 2, 3);

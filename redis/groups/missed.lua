@@ -1,0 +1,71 @@
+-- A group is empty while its only job is debounced, so it can miss its turn.  If it always
+-- came back at the end, a key that is sent often would never run.  So a queue with places
+-- records a missed turn, and gives it back when a replacement takes its place there.
+--
+--     Key.slots    hash: "t" and a group → "TURN TIME": its score in Key.turns, and when
+--                        it missed that turn
+--
+-- A group has one such turn, however many keys it has.  Older nodes ignore the field.
+
+local MissedTurns = ...
+local Context, Lib = require('lib.context'), require('lib.lib')
+local Key = require('queue.key')
+local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
+
+local PREFIX = 't'
+local LIFETIME = 1800000    -- ms: twice the longest delay that keeps a place
+
+
+local function parse(value)
+    return string.match(value or '', '^(%d+) (%d+)$')
+end
+
+
+-- Call it before these groups leave Key.turns.
+function MissedTurns.record(queue, groups)
+    local fields, now = {}, Lib.text(Context.now())
+
+    for index, turn in ipairs(call('ZMSCORE', queue[Key.turns], unpack(groups))) do
+        append_pair(fields, PREFIX .. groups[index], Lib.text(turn) .. ' ' .. now)
+    end
+
+    try('HSET', queue[Key.slots], unpack(fields))
+end
+
+
+function MissedTurns.restore(queue, groups)
+    local fields, turns = {}, {}
+
+    for index, group in ipairs(groups) do
+        fields[index] = PREFIX .. group
+    end
+
+    for index, value in ipairs(fields[1] and try('HMGET', queue[Key.slots], unpack(fields))
+                               or fields)
+    do
+        local turn = parse(value)
+
+        if turn then
+            append_pair(turns, turn, groups[index])
+        end
+    end
+
+    if turns[1] then
+        try('ZADD', queue[Key.turns], 'LT', unpack(turns))
+        call('HDEL', queue[Key.slots], unpack(fields))
+    end
+end
+
+
+-- Deletes the expired ones in a page of Key.slots: pairs of a field and its value.
+function MissedTurns.clean(queue, page, now)
+    local expired = {}
+
+    for index = 1, #page, 2 do
+        local _, time = parse(string.find(page[index], '^' .. PREFIX) and page[index + 1])
+
+        expired[#expired + 1] = time and math.abs(now - time) > LIFETIME and page[index] or nil
+    end
+
+    Lib.call_with('HDEL', queue[Key.slots], expired)
+end
