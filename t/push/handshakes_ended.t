@@ -15,7 +15,6 @@ use NgxQueues::Idle;
 use NgxQueues::Wait;
 
 my $p = NgxQueues::Handshakes->new(dns => {
-    'late.example.com' => { A => ['127.0.0.1'], hold => 1 },
     'many.example.com' => { A => [('127.0.0.1') x 15] },
 });
 my $release = sub { $p->dns->release };
@@ -31,8 +30,7 @@ sub accept_hello {
            && sysread($peer, my $hello, 4096) && $peer;
 }
 
-subtest 'timeouts' => sub {
-    my $late = $p->subscribe(host => 'late.example.com', timeoutSeconds => 4);
+subtest 'an address times out' => sub {
 
     # Each of the 15 addresses gets 4 seconds.
 
@@ -43,22 +41,42 @@ subtest 'timeouts' => sub {
 
     my $first = accept_hello() or die "no handshake\n";
 
-    $late->send('x');
-    wait_for { $p->dns->queries('late.example.com') >= 2 };
+    # It enters the list in the iteration in which its timer expires.
 
-    # Both enter the list in the iteration in which their timers expire.
-
-    $p->at_once(sub { $release->(); syswrite $first, "\x16"; sleep 4.1 });
+    $p->at_once(sub { syswrite $first, "\x16"; sleep 4.1 });
 
     my $next = accept_hello();
 
     ok($next, 'the next address gets a handshake');
     like($p->trace, qr/\A(?:(?!connect to).)*connect to(?:(?!SSL_do_handshake).)*worker cycle/s,
          'but not with the turn of the closed connection');
-    is((wait_for { $late->last_error }), 'timeout', 'the deadline applies in the list');
-    like($late->status->{lastError}{message}, qr/busy with other TLS handshakes/,
-         'and its error does not blame DNS');
-    $_->delete for $late, $moving;
+    $moving->delete;
+};
+
+subtest 'the worker is busy for longer than the timeout' => sub {
+    my %subscriptions = map { $_ => $p->backlog(30, port => $p->own_port, timeout => $_,
+                                                host => "timeout$_.example.com") } 13, 6;
+
+    # Up to 8 seconds in the list do not count. The first few attempts have left it.
+
+    $p->at_once($release, sub {
+        $p->dns->set("timeout$_.example.com" => { A => ['127.0.0.1'] }) for keys %subscriptions;
+        sleep 14.1;
+    });
+
+    for my $timeout (13, 6) {
+        my $s = $subscriptions{$timeout};
+
+        ok((wait_for { $s->counts =~ /^0 [0-5] 0/ }), "$timeout seconds: the events are delivered");
+        cmp_ok($s->queue->get('')->{json}{totals}{failedAttempts}, '<=', 5, 'without failures');
+        $s->delete;
+    }
+
+    my $log = $p->server->error_log;
+
+    unlike($log, qr/timeout13.*too busy/, 'one timeout was extended');
+    like($log, qr/\[warn\].*too busy for its TLS handshakes.*timeout6/, 'the other is reported');
+    unlike($log, qr/DNS lookup/, 'and does not blame DNS');
 };
 
 subtest 'a subscription is deleted' => sub {

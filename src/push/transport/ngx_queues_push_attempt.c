@@ -240,6 +240,24 @@ ngx_queues_push_has_header(ngx_str_t *lines, ngx_str_t *name)
 
 
 static void
+ngx_queues_push_attempt_warn_busy(ngx_queues_push_attempt_t *a)
+{
+    static time_t  warned_at;
+
+    if (ngx_abs(ngx_time() - warned_at) < 60) {
+        return;
+    }
+
+    warned_at = ngx_time();
+
+    ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
+                  "the worker is too busy for its TLS handshakes, so "
+                  "deliveries such as one to \"%V\" are postponed; add "
+                  "workers or CPUs", &a->host);
+}
+
+
+static void
 ngx_queues_push_attempt_deadline_handler(ngx_event_t *ev)
 {
     ngx_queues_push_attempt_t *a = ev->data;
@@ -250,8 +268,7 @@ ngx_queues_push_attempt_deadline_handler(ngx_event_t *ev)
         [NGX_QUEUES_PUSH_NEW] = "The DNS lookup for the endpoint timed out.",
         [NGX_QUEUES_PUSH_RESOLVE] =
             "The DNS lookup for the endpoint timed out.",
-        [NGX_QUEUES_PUSH_WAIT] =
-            "nginx was busy with other TLS handshakes until the timeout.",
+        [NGX_QUEUES_PUSH_WAIT] = "nginx was too busy for the TLS handshake.",
         [NGX_QUEUES_PUSH_CONNECT] = "Connecting to the endpoint timed out.",
         [NGX_QUEUES_PUSH_HANDSHAKE] =
             "The TLS handshake with the endpoint timed out.",
@@ -259,6 +276,14 @@ ngx_queues_push_attempt_deadline_handler(ngx_event_t *ev)
             "Sending the request to the endpoint timed out.",
         [NGX_QUEUES_PUSH_READ] = "The endpoint did not respond in time."
     };
+
+    if (!a->sent && (a->waiters || a->waited >= NGX_QUEUES_PUSH_WAIT_MAX)) {
+        ngx_queues_push_attempt_warn_busy(a);
+        ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_UNSENT,
+                                     reasons[NGX_QUEUES_PUSH_WAIT]);
+        ngx_queues_push_attempt_finish(a);
+        return;
+    }
 
     reason = (a->state == NGX_QUEUES_PUSH_READ
               && ngx_queues_push_location_held(a))

@@ -27,6 +27,13 @@
 #define NGX_QUEUES_PUSH_IDLE           4000
 
 
+/*
+ * Up to so many ms in the wait list do not count toward an attempt's timeout.
+ * Redis counts a delivery as open for only 10 seconds beyond that timeout.
+ */
+#define NGX_QUEUES_PUSH_WAIT_MAX  8000
+
+
 typedef enum {
     NGX_QUEUES_PUSH_NEW = 0,
     NGX_QUEUES_PUSH_RESOLVE,
@@ -146,6 +153,8 @@ struct ngx_queues_push_attempt_s {
     ngx_queues_push_waiters_t     *waiters;  /* NULL: not in the wait list */
     ngx_queue_t                    wait_link;
     ngx_event_t                   *step;     /* NULL: it waits to connect */
+    ngx_msec_t                     wait_start;
+    ngx_msec_t                     waited;   /* in the list, before that */
 
     unsigned                       sent:1;
     unsigned                       reused:1;

@@ -75,7 +75,7 @@ ngx_queues_push_upstream_init(ngx_queues_push_attempt_t *a)
 
     /* the attempt's deadline comes first */
 
-    conf->send_timeout = 2 * a->request.timeout;
+    conf->send_timeout = 2 * a->request.timeout + NGX_QUEUES_PUSH_WAIT_MAX;
     conf->read_timeout = conf->send_timeout;
 
     /* the peer selection decides whether to try again */

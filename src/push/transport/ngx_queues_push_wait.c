@@ -13,6 +13,7 @@
  */
 
 #include "ngx_queues_push_client.h"
+#include "../../net/ngx_queues_net_event.h"
 
 
 /* per subscription and round; a handshake usually has two or three */
@@ -40,6 +41,8 @@ typedef struct {
 } ngx_queues_push_wait_list_t;
 
 
+static void ngx_queues_push_wait_set_deadline(ngx_queues_push_attempt_t *a,
+    ngx_msec_t waited);
 static void ngx_queues_push_wait_schedule(ngx_queues_push_attempt_t *a);
 static ngx_queues_push_round_t *ngx_queues_push_wait_round(ngx_uint_t ahead);
 static void ngx_queues_push_wait_handler(ngx_event_t *ev);
@@ -91,6 +94,9 @@ ngx_queues_push_wait_add(ngx_queues_push_attempt_t *a, ngx_event_t *step)
     list->attempts++;
     list->unconnected += (step == NULL);
 
+    a->wait_start = ngx_current_msec;
+    ngx_queues_push_wait_set_deadline(a, NGX_QUEUES_PUSH_WAIT_MAX);
+
     ngx_post_event(&list->iteration, &ngx_posted_next_events);
 }
 
@@ -114,6 +120,28 @@ ngx_queues_push_wait_remove(ngx_queues_push_attempt_t *a)
 
     list->attempts--;
     list->unconnected -= (a->step == NULL);
+
+    a->waited += ngx_current_msec - a->wait_start;
+    ngx_queues_push_wait_set_deadline(a, a->waited);
+}
+
+
+/* Otherwise a busy worker would make healthy endpoints time out. */
+
+static void
+ngx_queues_push_wait_set_deadline(ngx_queues_push_attempt_t *a,
+    ngx_msec_t waited)
+{
+    ngx_msec_int_t  left;
+
+    left = (ngx_msec_int_t) (a->started + a->request.timeout
+                             + ngx_min(waited, NGX_QUEUES_PUSH_WAIT_MAX)
+                             - ngx_current_msec);
+
+    /* nginx would ignore a small change of a running timer */
+
+    ngx_queues_net_event_cancel(&a->deadline);
+    ngx_add_timer(&a->deadline, (ngx_msec_t) ngx_max(left, 0));
 }
 
 
@@ -176,6 +204,7 @@ ngx_queues_push_wait_handler(ngx_event_t *ev)
     ngx_queues_push_wait_list_t *list = &ngx_queues_push_wait_list;
 
     uint64_t                    start, end;
+    ngx_uint_t                  turns;
     ngx_queues_push_attempt_t  *a;
 
     if (list->attempts == 0) {
@@ -192,19 +221,25 @@ ngx_queues_push_wait_handler(ngx_event_t *ev)
         return;
     }
 
-    a = ngx_queues_push_wait_take();
+    /* a connect is cheap, so it shares its iteration with the next turn */
 
-    if (a->step == NULL) {
-        ngx_queues_push_upstream_resume(a);
+    for (turns = 0; turns < 2 && list->attempts; turns++) {
+        a = ngx_queues_push_wait_take();
+
+        if (a->step == NULL) {
+            ngx_queues_push_upstream_resume(a);
+            continue;
+        }
+
+        ngx_queues_push_peer_step(a, a->step);
+
+        end = ngx_queues_push_wait_now();
+
+        list->pause_end = end + (end - start);
+        list->pause_iterations = 0;
+
         return;
     }
-
-    ngx_queues_push_peer_step(a, a->step);
-
-    end = ngx_queues_push_wait_now();
-
-    list->pause_end = end + (end - start);
-    list->pause_iterations = 0;
 }
 
 

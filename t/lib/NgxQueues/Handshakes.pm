@@ -70,7 +70,7 @@ sub arrivals {
 }
 
 # Returns a subscription with this many attempts, which wait for DNS. Options:
-# host, port, path. It has had a response, or it would start only two.
+# host, port, path, timeout. It has had a response, or it would start only two.
 
 sub backlog {
     my ($self, $count, %options) = @_;
@@ -85,7 +85,7 @@ sub backlog {
 
     $self->dns->set($host => { A => ['127.0.0.1'], hold => 1 });
     $s->update(target => { url => "https://$host:$port" . ($options{path} // $s->path),
-                           timeoutSeconds => 60 });
+                           timeoutSeconds => $options{timeout} // 60 });
     $s->send(map { "m$_" } 1 .. $count);
 
     wait_for { $s->counts eq "0 $count 0" && $self->dns->queries($host) >= 2 }
