@@ -18,7 +18,7 @@ use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $SLICE = 65_536;
+my $SLICE = 524_288;
 my $dir = temp_dir();
 my $time = time;
 
@@ -177,7 +177,7 @@ sub frame {
 sub leave_http2 {
     my ($uri, $secret, $last_frame) = @_;
 
-    my ($body, $received) = (body(100 * $SLICE), '');
+    my ($body, $received) = (body(12 * $SLICE), '');
     my $connection = NgxQueues::Client->new(port => $server->h2_port)->connect;
     my @fields = pairmap { pack 'x C/a C/a', lc $a, $b } ':method' => 'POST',
         ':scheme' => 'http', ':authority' => 'a', ':path' => $uri, hub($body, $secret);
@@ -221,12 +221,12 @@ subtest 'bodies that are too large to verify' => sub {
 };
 
 subtest 'a forged event of 25 MB, and a smaller one' => sub {
-    my @connections = (upload('/github?forged', body(400 * $SLICE - 1), 'wrong'),
+    my @connections = (upload('/github?forged', body(50 * $SLICE - 1), 'wrong'),
                        upload('/github?genuine', $large, 'old'));
 
     complete(sub { }, @connections);
     is(join(' ', map { $_->response->{status} } @connections), '401 200', 'the verdicts');
-    is(scalar reads(), 400 + 17, 'each slice has its own iteration, and is read once');
+    is(scalar reads(), 50 + 3, 'each slice has its own iteration, and is read once');
     logged_status('?forged');
     like($server->access_log, qr/genuine.*forged/s, 'the requests take turns');
     $_->close for @connections;
@@ -259,7 +259,7 @@ subtest 'a body in memory' => sub {
 
     my ($verification) = new_log() =~ /request body recv 1\n(.*)queues error 401/s;
 
-    is(scalar(() = $verification =~ /worker cycle/g), 17, 'an iteration for each slice');
+    is(scalar(() = $verification =~ /worker cycle/g), 3, 'an iteration for each slice');
 };
 
 subtest 'the client leaves' => sub {
@@ -284,7 +284,7 @@ subtest 'the client leaves' => sub {
 };
 
 subtest 'a reload' => sub {
-    my $body = body(400 * $SLICE);
+    my $body = body(50 * $SLICE);
 
     $server->configure(main => 'worker_shutdown_timeout 1ms;');
     is(reload_during(upload('/github', $body, 'old')), 200, 'the old worker finishes');

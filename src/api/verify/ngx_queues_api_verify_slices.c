@@ -12,7 +12,9 @@
 #include "../../net/ngx_queues_net_event.h"
 
 
-#define NGX_QUEUES_API_SLICE_SIZE    65536
+/* with smaller slices, uploads would pile up on a busy worker */
+#define NGX_QUEUES_API_SLICE_SIZE    (512 * 1024)
+
 #define NGX_QUEUES_API_SLICES_TIMER  60000      /* ms */
 
 
