@@ -306,7 +306,7 @@ sub enqueue {
     local $self->{ports}{3000} = $app->port;
     $app->on('*', { status => 200, body => 'direct' });
 
-    my $open = block($PROVIDERS, qr/error_page/);
+    my $open = block($PROVIDERS, qr/error_page 405/);
 
     $self->configure($main =~ s/location \@direct .*/$open/r . $fifo . $mirror);
     is($self->client(8000)->get('/webhooks/open?hub.challenge=1')->{body}, 'direct',
