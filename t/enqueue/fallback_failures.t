@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 
+use IO::Socket::INET;
 use Test::More;
 
 use NgxQueues::Cli;
@@ -29,15 +30,20 @@ my %cases = (
     handshake => ['405 = @stopped', GET => undef, 0, 502],
 );
 
+my $hanging = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 1, Timeout => scaled(20))
+    or die "listen: $!\n";
 my $server = NgxQueues::Server->new(
     http => join('', 'client_max_body_size 2m; queues_auth off;',
-        map { "queues_queue acme/shop/$_ max_backlog=1 max_message_size=1k;" } keys %cases),
+        map { "queues_queue acme/shop/$_ max_backlog=1 max_message_size=1k;" }
+            'hanging', keys %cases),
     locations => join('', <<'END',
 location / { queues_api; }
 location = /metrics { queues_metrics project=acme/shop; }
 location @stopped { proxy_pass http://unix:%%DIR%%/none; }
 location @app { proxy_pass http://127.0.0.1:%%PORT%%/$arg_status; }
+location = /hanging { queues_enqueue acme/shop/hanging; error_page 413 = @hanging; }
 END
+        'location @hanging { proxy_pass http://127.0.0.1:' . $hanging->sockport . '; }',
         (map { "location = /$_ { return $_; }" } 200, 422, 500, 504),
         map { "location = /$_ { queues_enqueue acme/shop/$_ delay=\$arg_delay;
                                 error_page $cases{$_}[0]; }" } keys %cases));
@@ -77,6 +83,15 @@ for my $name (sort keys %cases) {
 
 webhook(accepted => $_) for (500, 200) x 3;
 like(problem('accepted'), qr/^recent_rejections: 3 of the last 6/, 'successes count too');
+
+queue($client, 'hanging');
+
+my $request = $client->start(POST => '/hanging', 'x' x 30_000);
+my $unanswered = $hanging->accept;
+
+$request->reset;
+like((wait_for { problem('hanging') }), qr/\(413\).* before the sender left \(499\)/,
+     'the application hangs');
 
 my $cause = qr/\(413\), and the fallback "\@stopped" failed \(502\)/;
 my $cli = NgxQueues::Cli->new(server => $server, project => 'acme/shop');

@@ -139,7 +139,8 @@ ngx_queues_api_send_fallback_ended(void *data)
 
     u_char                   buf[NGX_QUEUES_TRAFFIC_MESSAGE_MAX];
     ngx_str_t                message = { 0, buf };
-    ngx_uint_t               status;
+    ngx_uint_t               status, is_abandoned;
+    const char              *outcome;
     ngx_queues_conf_main_t  *qmcf;
 
     qmcf = ngx_http_get_module_main_conf(r, ngx_queues_module);
@@ -157,22 +158,32 @@ ngx_queues_api_send_fallback_ended(void *data)
         ngx_queues_traffic_succeed(qmcf, &passed->key);
     }
 
-    if (status < NGX_HTTP_INTERNAL_SERVER_ERROR) {
+    /* if the application hangs, most senders give up before nginx does */
+
+    is_abandoned = (status == NGX_HTTP_CLIENT_CLOSED_REQUEST
+                    && !r->header_sent);
+
+    if (status < NGX_HTTP_INTERNAL_SERVER_ERROR && !is_abandoned) {
         return;
     }
 
+    outcome = is_abandoned ? "did not respond before the sender left"
+                           : "failed";
+
     message.len = ngx_snprintf(buf, sizeof(buf),
                                "The queue could not take the request (%ui), "
-                               "and the fallback \"%V\" failed (%ui).",
-                               passed->status, &passed->location, status) - buf;
+                               "and the fallback \"%V\" %s (%ui).",
+                               passed->status, &passed->location, outcome,
+                               status) - buf;
 
     (void) ngx_queues_traffic_fail(qmcf, &passed->key, NGX_QUEUES_CAUSE_OTHER,
                                    &message);
 
     ngx_log_error(NGX_LOG_ERR, r->connection->log, 0,
                   "queue \"%V/%V\" could not take the request (%ui), and the "
-                  "fallback \"%V\" failed (%ui)", &passed->key.project,
-                  &passed->key.name, passed->status, &passed->location, status);
+                  "fallback \"%V\" %s (%ui)", &passed->key.project,
+                  &passed->key.name, passed->status, &passed->location, outcome,
+                  status);
 }
 
 
