@@ -9,7 +9,7 @@
 
 local MissedTurns = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Key = require('queue.key')
+local Key, Groups = require('queue.key'), require('groups.groups')
 local append_pair, call, try = Lib.append_pair, redis.call, redis.pcall
 
 local PREFIX = 't'
@@ -17,7 +17,7 @@ local LIFETIME = 1800000    -- ms: twice the longest delay that keeps a place
 
 
 local function parse(value)
-    return string.match(value or '', '^(%d+) (%d+)$')
+    return string.match(value or '', '^(%-?%d+) (%d+)$')
 end
 
 
@@ -25,11 +25,33 @@ end
 function MissedTurns.record(queue, groups)
     local fields, now = {}, Lib.text(Context.now())
 
-    for index, turn in ipairs(call('ZMSCORE', queue[Key.turns], unpack(groups))) do
-        append_pair(fields, PREFIX .. groups[index], Lib.text(turn) .. ' ' .. now)
+    for index, turn in ipairs(try('ZMSCORE', queue[Key.turns], unpack(groups))) do
+        if turn then
+            append_pair(fields, PREFIX .. groups[index], Lib.text(turn) .. ' ' .. now)
+        end
     end
 
-    try('HSET', queue[Key.slots], unpack(fields))
+    if fields[1] then
+        try('HSET', queue[Key.slots], unpack(fields))
+    end
+end
+
+
+-- Takes the turns of those groups that a send has emptied.  groups is a set.  A receive
+-- skips only so many empty groups, so many at the front would keep it from the others.
+function MissedTurns.suspend(queue, groups)
+    local empty = {}
+
+    for group in pairs(groups) do
+        if not (Groups.IS_UNLIMITED[group] or Groups.has_more(queue, group)) then
+            empty[#empty + 1] = group
+        end
+    end
+
+    if empty[1] then
+        MissedTurns.record(queue, empty)
+        try('ZREM', queue[Key.turns], unpack(empty))
+    end
 end
 
 

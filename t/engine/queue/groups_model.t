@@ -509,7 +509,7 @@ sub drain {
     tend();
     die 'left: ' . counts($queue) . "\n" if counts($queue) ne '0 0 0';
     die "slots have leaked\n"
-        if grep { !/\Ap/ } @{ $r->call('HKEYS', key('g', $queue, generation())) };
+        if grep { !/\A[pt]/ } @{ $r->call('HKEYS', key('g', $queue, generation())) };
     pass_time(300);
     tend();
     die "job keys or places have leaked\n"
