@@ -100,7 +100,7 @@ LONG_TESTS += $(call tests, \
 
 # Those whose subject is real time, which a stalled Redis disturbs
 
-LONG_TESTS += $(call tests,gates/nodes gates/reconnect)
+LONG_TESTS += $(call tests,gates/nodes gates/reconnect push/handshakes_ended)
 
 # All upgrade tests but three
 

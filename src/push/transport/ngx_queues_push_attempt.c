@@ -277,7 +277,12 @@ ngx_queues_push_attempt_deadline_handler(ngx_event_t *ev)
         [NGX_QUEUES_PUSH_READ] = "The endpoint did not respond in time."
     };
 
-    if (!a->sent && (a->waiters || a->waited >= NGX_QUEUES_PUSH_WAIT_MAX)) {
+    /* the endpoint is not to blame if it had less than half of its time */
+
+    if (!a->sent
+        && (a->waiters
+            || a->waited > NGX_QUEUES_PUSH_WAIT_MAX + a->request.timeout / 2))
+    {
         ngx_queues_push_attempt_warn_busy(a);
         ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_UNSENT,
                                      reasons[NGX_QUEUES_PUSH_WAIT]);

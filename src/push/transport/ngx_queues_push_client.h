@@ -28,7 +28,7 @@
 
 
 /*
- * Up to so many ms in the wait list do not count toward an attempt's timeout.
+ * Up to this many ms in the wait list do not count toward an attempt's timeout.
  * Redis counts a delivery as open for only 10 seconds beyond that timeout.
  */
 #define NGX_QUEUES_PUSH_WAIT_MAX  8000
