@@ -35,7 +35,7 @@ location / { queues_api; client_max_body_size 16k; }
 location /v1/projects/ { queues_pubsub_api acme; queues_auth off; }
 location /api/v1/ { queues_queen_api acme/queen; queues_auth off; }
 location = /metrics { queues_metrics; queues_auth off; }
-location = /gated { queues_wait acme/shop/app timeout=1ms; proxy_pass http://127.0.0.1:%%PORT%%/; }
+location = /gated { queues_wait acme/shop/app; proxy_pass http://127.0.0.1:%%PORT%%/; }
 location = /guarded { queues_metrics; queues_rate_limit organization=1/m; }
 location = /none { queues_metrics queues=0; queues_auth off; }
 location = /two { queues_metrics queues=2; queues_auth off; }
