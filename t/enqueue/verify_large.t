@@ -257,7 +257,7 @@ subtest 'a body in memory' => sub {
     $connection->response;
     $connection->close;
 
-    my ($verification) = new_log() =~ /request body recv 1\n(.*)queues error 401/s;
+    my ($verification) = new_log() =~ /request body recv 1\n(.*?)401 Unauthorized/s;
 
     is(scalar(() = $verification =~ /worker cycle/g), 3, 'an iteration for each slice');
 };
