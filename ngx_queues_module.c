@@ -13,6 +13,7 @@
 #include "src/redis/checks/ngx_queues_redis_findings.h"
 #include "src/redis/durability/ngx_queues_redis_durability.h"
 #include "src/store/backlog/ngx_queues_store_unpack.h"
+#include "src/store/core/ngx_queues_store_disk.h"
 #include "src/store/maintenance/ngx_queues_store_agreement.h"
 #include "src/store/maintenance/ngx_queues_store_maintain.h"
 #include "src/http/ngx_queues_http.h"
@@ -20,6 +21,7 @@
 #include "src/api/core/ngx_queues_api_site.h"
 #include "src/api/enqueue/ngx_queues_api_enqueue.h"
 #include "src/api/gates/ngx_queues_api_gates.h"
+#include "src/api/queen/ngx_queues_api_queen.h"
 #include "src/api/schedules/ngx_queues_api_schedules.h"
 #include "src/api/verify/ngx_queues_api_verify.h"
 #include "src/push/engine/ngx_queues_push.h"
@@ -92,6 +94,7 @@ static const ngx_command_t  *const ngx_queues_command_tables[] = {
     ngx_queues_api_verify_commands,
     ngx_queues_api_enqueue_commands,
     ngx_queues_api_gate_commands,
+    ngx_queues_spool_commands,
     NULL
 };
 
@@ -225,7 +228,7 @@ ngx_queues_merge_loc(ngx_conf_t *cf, void *parent, void *child)
     rv = ngx_queues_conf_merge_loc(cf, parent, child);
     ngx_queues_api_gates_merge(cf, parent, child);
 
-    return rv;
+    return ngx_queues_api_queen_merge(cf, child) == NGX_OK ? rv : NGX_CONF_ERROR;
 }
 
 
@@ -238,7 +241,9 @@ ngx_queues_postconfiguration(ngx_conf_t *cf)
 
     ngx_queues_conf_check_targets(cf);
 
-    if (ngx_queues_api_gates_check(cf, qmcf) != NGX_OK) {
+    if (ngx_queues_api_gates_check(cf, qmcf) != NGX_OK
+        || ngx_queues_spool_check(cf, qmcf) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
@@ -270,6 +275,7 @@ static ngx_int_t
 ngx_queues_init_module(ngx_cycle_t *cycle)
 {
     ngx_queues_files_prepare(cycle);
+    ngx_queues_spool_prepare(cycle);
     ngx_queues_api_gates_check_connections(cycle);
 
     /* a slow load must not make the first workers look like replacements */
@@ -311,7 +317,9 @@ ngx_queues_init_process(ngx_cycle_t *cycle)
 
     if (ngx_queues_http_wait_init(cycle, ngx_queues_store_wake_next) != NGX_OK
         || ngx_queues_store_maintain_init(cycle, qmcf->history) != NGX_OK
-        || ngx_queues_push_init(cycle, qmcf) != NGX_OK)
+        || ngx_queues_push_init(cycle, qmcf) != NGX_OK
+        || ngx_queues_spool_init(qmcf, &ngx_queues_api_enqueue_spool_hooks)
+           != NGX_OK)
     {
         return NGX_ERROR;
     }

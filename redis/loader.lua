@@ -54,15 +54,23 @@ local function start()
     local modules, found = run_modules(), {}
     local Arguments, Coalesce = modules['lib.arguments'], modules['lib.coalesce']
 
+    local function add_coalesced(entry, name, handler)
+        found[name] = Coalesce.one_request(handler)
+        found[name .. '_many'] = Coalesce.many_requests(
+            name, handler, entry.coalesced == 'by resource')
+    end
+
     for _, entry in ipairs(functions) do
         local name = entry.name
         local handler = assert(modules[entry.module][entry.handler or name],
                                'no handler for ' .. name)
 
         if entry.coalesced then
-            found[name] = Coalesce.one_request(handler)
-            found[name .. '_many'] = Coalesce.many_requests(
-                name, handler, entry.coalesced == 'by resource')
+            add_coalesced(entry, name, handler)
+
+            if entry.once then
+                add_coalesced(entry, name .. '_once', modules['lib.ticket'].once(handler))
+            end
         else
             if entry.args and not entry.own_checks then
                 handler = Arguments.checked(entry, functions.records, handler)
@@ -131,6 +139,11 @@ for index = 1, #functions do
 
     if entry.coalesced then
         register(entry.name .. '_many', entry.flags)
+    end
+
+    if entry.once then
+        register(entry.name .. '_once', entry.flags)
+        register(entry.name .. '_once_many', entry.flags)
     end
 
     if entry.fallback then

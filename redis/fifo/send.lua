@@ -113,6 +113,18 @@ local function if_recent(record, now)
 end
 
 
+-- The same for a message with a ticket, whose window counts from its arrival at nginx.
+-- It must leave the record of a message that arrived after that window.
+local function if_near_arrival(record, message)
+    if record and match(record, '(%d+)$') - message.arrived >= Limits.FIFO_WINDOW then
+        message.later_record = record
+        return false
+    end
+
+    return if_recent(record, message.arrived)
+end
+
+
 -- Appends the messages' aliases to keys.
 local function add_aliases(state, messages, keys)
     for _, message in ipairs(messages) do
@@ -158,9 +170,13 @@ local function deduplicate(queue, state, messages)
 
     for index = 1, #messages do
         local key, message = keys[index], messages[index]
-        local record = first_send[key]
-                       or if_recent(current[index] or previous[index],
-                                    state.now)
+        local record = current[index] or previous[index]
+
+        if message.arrived then
+            record = first_send[key] or if_near_arrival(record, message)
+        else
+            record = first_send[key] or if_recent(record, state.now)
+        end
 
         if message.alias and not record then
             local at = message.alias_index
@@ -277,10 +293,12 @@ local function number_messages(queue, state, messages, groups, first_send)
                             .. message.attributes
 
         if message.key then
-            local record = id .. ' ' .. sequence .. stamp
+            local record = id .. ' ' .. sequence .. (message.arrived
+                and ' ' .. queue.gen .. ' ' .. Lib.text(message.arrived) or stamp)
 
             first_send[message.key] = record
-            records[2 * index - 1], records[2 * index] = message.key, record
+            records[2 * index - 1] = message.key
+            records[2 * index] = message.later_record or record
         end
     end
 

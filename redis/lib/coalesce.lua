@@ -26,6 +26,8 @@ local function error_reply(problem)
     return type(problem) == 'table' and problem or { err = problem }
 end
 
+Coalesce.error_reply = error_reply
+
 
 -- Returns the requests, or nothing if the counts are wrong.
 local function split(args)

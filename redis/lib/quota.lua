@@ -198,7 +198,8 @@ end
 
 
 -- Charges bytes that the caller is about to store, and returns false.  If they
--- do not fit, returns the error PROJECTLIMIT.
+-- do not fit, returns the error PROJECTLIMIT.  Wherever that can occur, PROJECTCAP
+-- replaces it if consuming messages cannot help.
 function Quota.admit(root, bytes)
     local limit, cost = Context.limit, bytes * ROUNDING
 
@@ -218,7 +219,8 @@ function Quota.admit(root, bytes)
     if excess > 0 and (cost > ceiling or not Quota.reclaim(root, excess, cost + credit)) then
         limit.credit = 0
 
-        return Report.err('PROJECTLIMIT', format('The project uses about %.0f '
+        return Report.err(cost > ceiling and 'PROJECTCAP' or 'PROJECTLIMIT', format(
+            'The project uses about %.0f '
             .. 'bytes and the request needs %.0f more, but its memory limit is '
             .. '%.0f bytes (queues_project_limit). %s, or ask the operator to '
             .. 'raise the limit.', measured + recent, cost, limit.memory,
@@ -264,7 +266,7 @@ function Quota.admit_resources(root, count, bytes)
     end
 
     if limit.queues and existing + count > limit.queues then
-        return Report.err('PROJECTLIMIT', format('The project has %d queues, '
+        return Report.err('PROJECTCAP', format('The project has %d queues, '
             .. 'topics, subscriptions, snapshots and logs, and its limit is '
             .. '%.0f (queues_project_limit). Delete some, or ask the operator '
             .. 'to raise the limit.', existing, limit.queues))

@@ -8,7 +8,7 @@ local Append = ...
 local Lib, Convert = require('lib.lib'), require('log.convert')
 local Ids, Lane = require('log.ids'), require('log.lane')
 local Log, LogMemory = require('log.log'), require('log.memory')
-local Runs = require('log.runs')
+local Arrivals, Runs = require('log.arrivals'), require('log.runs')
 local new_list, find, format = Lib.new_list, string.find, string.format
 local sub, concat = string.sub, table.concat
 local max = math.max
@@ -217,6 +217,10 @@ function Append.append(log)
         if count > 0 then
             stored = stored + count
             latest = timestamp > latest and timestamp or latest
+
+            if append.arrived then
+                Arrivals.record(log, append, start)
+            end
 
             if not partition.changed then
                 partition.changed, changed[#changed + 1] = true, partition

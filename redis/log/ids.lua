@@ -15,7 +15,7 @@
 local Ids = ...
 local Lib, Append = require('lib.lib'), require('log.append')
 local Convert, Log = require('log.convert'), require('log.log')
-local Runs = require('log.runs')
+local Arrivals, Runs = require('log.arrivals'), require('log.runs')
 local Lifetime = require('lib.lifetime')
 local new_list, call, find = Lib.new_list, redis.call, string.find
 local format, match, rep = string.format, string.match, string.rep
@@ -309,13 +309,17 @@ local function look_up_own(t, list, n, all)
 end
 
 
--- What was found of k ids was pushed before if that is not too long ago: t.dup
--- has "offset:ms" of it.
-local function note_duplicates(t, k)
-    for i = 1, k do
+-- What was found of an append's ids was pushed before if that is not too long
+-- ago: t.dup has "offset:ms" of it.
+local function note_duplicates(t, append)
+    local by_arrival = append.arrived and Arrivals.within_window(t, append)
+
+    for i = append.flat + 1, append.flat + append.n do
         local ms = t.moments[i]
 
-        if ms and ms + t.p.dedup > t.c.now then
+        if by_arrival and by_arrival[i]
+            or not by_arrival and ms and ms + t.p.dedup > t.c.now
+        then
             t.dup = t.dup or {}
             t.dup[i] = Lib.text(t.offsets[i]) .. ':' .. Lib.text(ms)
         end
@@ -363,8 +367,8 @@ function Ids.name_ids(log)
         look_up_own(log, queried, queried_ids, queried_ids == total)
     end
 
-    if log.offsets then
-        note_duplicates(log, total)
+    for index = 1, log.offsets and #appends or 0 do
+        note_duplicates(log, appends[index])
     end
 end
 

@@ -56,7 +56,7 @@ local function scan_once(context, pops, first)
     -- A log that the project's limit does not allow is empty.  But a group that
     -- wants only new messages must learn that it has not been registered.
     if not log and scan.mode ~= 'n'
-        and string.find(group.err, 'QUEUES PROJECTLIMIT', 1, true)
+        and string.find(group.err, 'QUEUES PROJECT', 1, true)   -- LIMIT or CAP
     then
         return nil, { '', PAUSED_RETRY, context.now }
     end

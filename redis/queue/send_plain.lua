@@ -136,7 +136,7 @@ local function handler(has_header, read_state)
 
                 serve_in_sequence(target, {
                     longest = longest, reserve = reserve, needs_fair = needs_fair,
-                    priority = priority, packing = packing
+                    priority = priority, packing = packing, arrived = request.arrived
                 }, request, first, attributes)
             end
         end

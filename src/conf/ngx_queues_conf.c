@@ -109,6 +109,7 @@ ngx_queues_conf_create_loc(ngx_conf_t *cf)
     }
 
     qlcf->auth = NGX_CONF_UNSET;
+    qlcf->spools = NGX_CONF_UNSET;
     qlcf->limits = NGX_CONF_UNSET_PTR;
     qlcf->wait = NGX_CONF_UNSET_PTR;
 
@@ -147,6 +148,7 @@ ngx_queues_conf_merge_loc(ngx_conf_t *cf, void *parent, void *child)
     }
 
     ngx_conf_merge_value(conf->auth, prev->auth, 1);
+    ngx_conf_merge_value(conf->spools, prev->spools, 0);
     ngx_conf_merge_ptr_value(conf->limits, prev->limits, NULL);
     ngx_conf_merge_ptr_value(conf->wait, prev->wait, NULL);
 

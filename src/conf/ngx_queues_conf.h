@@ -95,6 +95,7 @@ typedef struct {
 
     ngx_array_t                     backlogs;      /* of queues_backlog */
     ngx_queues_conf_backlog_path_t *backlog_path;  /* or NULL */
+    struct ngx_queues_spool_conf_s *spool;         /* or NULL */
 
     ngx_flag_t                      history;
 
@@ -193,6 +194,8 @@ typedef struct {
     ngx_queues_conf_dashboard_t    *dashboard;
     void                           *enqueue;       /* of src/api/enqueue */
     struct ngx_queues_wait_conf_s  *wait;          /* or NULL */
+    ngx_flag_t                      spools;
+    struct ngx_queues_spool_folder_s  *spool;      /* of its logs, or NULL */
     ngx_flag_t                      keyless;       /* verify= replaces auth */
     const ngx_queues_conf_api_t    *serves[NGX_QUEUES_CONF_APIS_MAX + 1];
                                                    /* what locations of this
@@ -226,6 +229,17 @@ ngx_int_t ngx_queues_conf_error(ngx_conf_t *cf, const char *fmt, ...);
 #define ngx_queues_conf_reject(cf, arg, fix)                                  \
     ngx_queues_conf_invalid(cf, "invalid \"%V\" in \"%V\": %s", arg,          \
                             (cf)->args->elts, fix)
+
+/* Reads the directory that comes before a directive's parameters. */
+char *ngx_queues_conf_directory(ngx_conf_t *cf, const ngx_queues_param_t *param,
+    const char *example, ngx_str_t *name);
+
+/* Creates it, or warns of the consequence.  name is the same pointer. */
+void ngx_queues_conf_directory_create(ngx_conf_t *cf, ngx_str_t *name,
+    const char *purpose, const char *consequence);
+
+/* Selects a thread pool; without a name, the default one. */
+ngx_queues_param_reader_t  ngx_queues_conf_threads;
 
 /* ngx_sprintf() into the pool.  NGX_ERROR when out of memory. */
 ngx_int_t ngx_queues_format(ngx_pool_t *pool, ngx_str_t *out, const char *fmt,

@@ -129,6 +129,26 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
         "the last second of sends",
         "move the AOF to a faster disk, or reduce other I/O" },
 
+    [NGX_QUEUES_CHECK_SPOOL_FAILING] = {
+        ngx_string("spool_failing"), NGX_QUEUES_LEVEL_ERROR,
+        "this node's spool is unusable or full, so requests get 503 while "
+        "Redis is unavailable",
+        "check the disk, its free space and the worker user's access, or "
+        "change the limits of \"queues_spool\"" },
+
+    [NGX_QUEUES_CHECK_SPOOL_REJECTED] = {
+        ngx_string("spool_rejected"), NGX_QUEUES_LEVEL_ERROR,
+        "this node accepted requests that it cannot store",
+        "fix the cause that the error log gives for each file, and move the "
+        "files up one folder" },
+
+    [NGX_QUEUES_CHECK_SPOOL_WAITING] = {
+        ngx_string("spool_waiting"), NGX_QUEUES_LEVEL_WARN,
+        "accepted requests wait on this node's disk, and are not delivered "
+        "until Redis takes them",
+        "restore Redis or make room in it or the queue, and keep this node "
+        "and its disk until then" },
+
     [NGX_QUEUES_CHECK_SECRET_MISMATCH] = {
         ngx_string("secret_mismatch"), NGX_QUEUES_LEVEL_WARN,
         "one node signs with a secret that the other lacks, so acks through "

@@ -28,7 +28,10 @@ typedef enum {
     NGX_QUEUES_CHECK_BACKLOG_LOSS,
     NGX_QUEUES_CHECK_DISK_ERROR,
     NGX_QUEUES_CHECK_SLOW_DISK,
+    NGX_QUEUES_CHECK_SPOOL_FAILING,
+    NGX_QUEUES_CHECK_SPOOL_REJECTED,
 
+    NGX_QUEUES_CHECK_SPOOL_WAITING,
     NGX_QUEUES_CHECK_SECRET_MISMATCH,
     NGX_QUEUES_CHECK_BACKLOG_FULL,
     NGX_QUEUES_CHECK_BACKLOG_FORGOTTEN,
@@ -107,6 +110,9 @@ typedef struct {
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_UNSHARED)                \
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_FOREIGN)                 \
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_BACKLOG_LOSS)                    \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_SPOOL_FAILING)                   \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_SPOOL_REJECTED)                  \
+     | ngx_queues_check_bit(NGX_QUEUES_CHECK_SPOOL_WAITING)                   \
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_QUEUE_FULL)                      \
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_SECRET_MISMATCH)                 \
      | ngx_queues_check_bit(NGX_QUEUES_CHECK_CONFIG_MISMATCH)                 \

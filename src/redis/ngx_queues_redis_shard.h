@@ -34,6 +34,7 @@ struct ngx_queues_redis_shard_s {
     ngx_queues_redis_inspect_t   *inspect;
 
     ngx_uint_t                    fenced;     /* it may have been replaced */
+    time_t                        clock_offset;
 
     /* in checks, see ngx_queues_redis_shards_check() */
     ngx_uint_t                    unused;     /* since it last had a slot */

@@ -7,6 +7,19 @@
 #define NGX_QUEUES_REDIS_KEY_TRIES  4096
 
 
+time_t
+ngx_queues_redis_clock_offset(ngx_str_t *key)
+{
+    ngx_queues_redis_shard_t  *owner;
+
+    owner = ngx_queues_redis_map.running
+            ? ngx_queues_redis_map.slots[ngx_queues_redis_map_slot(key)].owner
+            : NULL;
+
+    return owner ? owner->clock_offset : 0;
+}
+
+
 ngx_uint_t
 ngx_queues_redis_ready(ngx_str_t *key)
 {

@@ -75,6 +75,17 @@ typedef enum {
 } ngx_queues_stat_reply_e;
 
 
+/* what queues_spool has done with a request */
+typedef enum {
+    NGX_QUEUES_STAT_SPOOL_WRITTEN = 0,
+    NGX_QUEUES_STAT_SPOOL_FAILED,
+    NGX_QUEUES_STAT_SPOOL_REPLAYED,
+    NGX_QUEUES_STAT_SPOOL_RESTORED,
+    NGX_QUEUES_STAT_SPOOL_REJECTED,
+    NGX_QUEUES_STAT_NSPOOL_OUTCOMES
+} ngx_queues_stat_spool_e;
+
+
 /* how queues_backlog has stored a message */
 typedef enum {
     NGX_QUEUES_STAT_PACKED_RECORD = 0,
@@ -170,6 +181,7 @@ typedef struct {
     ngx_atomic_t                  copies[NGX_QUEUES_STAT_NCOPY_OUTCOMES];
     ngx_atomic_t                  reports[NGX_QUEUES_STAT_NCOPY_OUTCOMES];
     ngx_atomic_t                  replies[NGX_QUEUES_STAT_NREPLY_OUTCOMES];
+    ngx_atomic_t                  spool[NGX_QUEUES_STAT_NSPOOL_OUTCOMES];
     ngx_atomic_t                  backlog_packed[NGX_QUEUES_STAT_NPACKED_FORMS];
     ngx_atomic_t                  backlog_errors
                                       [NGX_QUEUES_STAT_NBACKLOG_ERRORS];
@@ -207,10 +219,15 @@ typedef enum {
     NGX_QUEUES_STAT_FAULT_FULL,
     NGX_QUEUES_STAT_FAULT_FORGOTTEN,
 
-    /* differences between nodes; the others need a backlog directory */
+    /* differences between nodes; those above need a backlog directory */
     NGX_QUEUES_STAT_FAULT_DIRECTORIES,
     NGX_QUEUES_STAT_FAULT_SECRETS,
     NGX_QUEUES_STAT_FAULT_SETTINGS,
+
+    NGX_QUEUES_STAT_FAULT_SPOOL_DISK,
+    NGX_QUEUES_STAT_FAULT_SPOOL_WRITE,
+    NGX_QUEUES_STAT_FAULT_SPOOL_REJECTED,
+    NGX_QUEUES_STAT_FAULT_SPOOL_WAITING,
     NGX_QUEUES_STAT_NFAULTS
 } ngx_queues_stat_fault_e;
 

@@ -46,6 +46,10 @@ typedef enum {
     NGX_QUEUES_API_BACKLOG_ERRORS,
     NGX_QUEUES_API_BACKLOG_FREE,
     NGX_QUEUES_API_BACKLOG_INODES,
+    NGX_QUEUES_API_SPOOL_REQUESTS,
+    NGX_QUEUES_API_SPOOL_BYTES,
+    NGX_QUEUES_API_SPOOL_OLDEST,
+    NGX_QUEUES_API_SPOOL_OUTCOMES,
     NGX_QUEUES_API_REDIS_UP,
     NGX_QUEUES_API_REDIS_LINKS,
     NGX_QUEUES_API_REDIS_SHARD_LINKS,
@@ -122,6 +126,9 @@ void ngx_queues_api_metrics_queue_problems(ngx_queues_conf_main_t *qmcf,
     ngx_str_t *root, ngx_queues_store_metrics_queue_t *queue);
 void ngx_queues_api_metrics_gate_problems(ngx_queues_conf_main_t *qmcf,
     ngx_queues_api_samples_t *samples);
+
+void ngx_queues_api_metrics_spool(ngx_queues_stat_counters_t *c,
+    ngx_queues_api_samples_t *s);
 
 
 #pragma GCC visibility pop

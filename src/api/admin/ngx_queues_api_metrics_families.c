@@ -153,6 +153,25 @@ const ngx_queues_api_family_t
         "Free inodes in the file system of `queues_backlog_path`. Absent "
         "while the directory cannot be read, or if inodes are not limited."),
 
+    ngx_queues_family(SPOOL_REQUESTS, gauge, "queues_spool_requests",
+        "folder, state",
+        "Requests in a folder of `queues_spool`: `waiting` (until 10 seconds "
+        "after their replay) or `rejected`. Absent until the folder has been "
+        "listed."),
+
+    ngx_queues_family(SPOOL_BYTES, gauge, "queues_spool_bytes", "folder",
+        "Size of a spool folder in 4 KiB blocks, which `max_size` limits."),
+
+    ngx_queues_family(SPOOL_OLDEST, gauge, "queues_spool_oldest_age_seconds",
+        "folder",
+        "Age of the oldest request in a spool folder that waits for Redis."),
+
+    ngx_queues_family(SPOOL_OUTCOMES, counter, "queues_spool_outcomes_total",
+        "outcome",
+        "Requests that were `spooled` to a file, or whose write `failed`; and "
+        "files that were `replayed`, `restored` after Redis lost them, or "
+        "`rejected`."),
+
     ngx_queues_family(REDIS_UP, gauge, "queues_redis_up", "",
         "1 if Redis (in a cluster, any shard) responded to this scrape. If 0, "
         "project and queue metrics are absent."),

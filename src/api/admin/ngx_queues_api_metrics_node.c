@@ -99,6 +99,7 @@ ngx_queues_api_metrics_node(ngx_queues_api_t *api,
     ngx_queues_api_node_copies(c, samples);
     ngx_queues_api_node_replies(c, samples);
     ngx_queues_api_node_backlog(c, samples);
+    ngx_queues_api_metrics_spool(c, samples);
     ngx_queues_api_node_runs(c, samples);
     ngx_queues_api_node_push(c, samples);
     ngx_queues_api_node_links(api, gauges, samples);

@@ -252,9 +252,14 @@ ngx_queues_api_enqueue_stored(ngx_queues_api_t *api,
     ngx_queues_api_enqueuing_t *ctx = api->data;
     ngx_queues_store_send_reply_t *reply = result->reply;
 
-    ngx_queues_api_limit_learn(api, result->place.queue);
-
     api->op->note->messages = 1;
+
+    if (result->code == NGX_QUEUES_STORE_SPOOLED) {
+        ngx_queues_api_enqueue_accept(api, NULL);
+        return;
+    }
+
+    ngx_queues_api_limit_learn(api, result->place.queue);
 
     if (ngx_queues_api_enqueue_note(api, reply->sent) != NGX_OK) {
         ngx_queues_api_no_memory(api);

@@ -9,6 +9,7 @@
 #include "../queues/ngx_queues_api_messages.h"
 #include "../verify/ngx_queues_api_verify.h"
 #include "../../base/message/ngx_queues_base_request.h"
+#include "../../store/spool/ngx_queues_store_spool.h"
 
 
 typedef struct {
@@ -28,6 +29,7 @@ struct ngx_queues_api_enqueue_s {
 
     ngx_queues_api_address_t    address;
     ngx_queues_api_declared_t  *declared;       /* NULL: created by the API */
+    ngx_queues_spool_folder_t  *spool;          /* or NULL */
     ngx_flag_t                  fifo;
     ngx_flag_t                  learns_kind;    /* fifo is only a guess */
 
@@ -132,7 +134,7 @@ void ngx_queues_api_enqueue_lost(ngx_queues_api_t *api, const char *reason);
 ngx_int_t ngx_queues_api_enqueue_note(ngx_queues_api_t *api,
     ngx_queues_store_sent_t *sent);
 
-/* Sends the location's response to a stored request. */
+/* Sends the location's response.  sent is NULL for a spooled request. */
 void ngx_queues_api_enqueue_accept(ngx_queues_api_t *api,
     ngx_queues_store_sent_t *sent);
 
@@ -154,6 +156,19 @@ ngx_int_t ngx_queues_api_enqueue_copy_link(ngx_conf_t *cf,
 /* Counts and logs what became of a stored request's copy. */
 void ngx_queues_api_enqueue_copied(ngx_queues_api_enqueue_t *conf,
     ngx_queues_store_send_reply_t *reply);
+
+
+/* queues_spool */
+
+extern const ngx_queues_spool_hooks_t  ngx_queues_api_enqueue_spool_hooks;
+
+/* Sets the location's folder, or warns that it gets none. */
+ngx_int_t ngx_queues_api_enqueue_spool_link(ngx_conf_t *cf,
+    ngx_queues_api_enqueue_t *enqueue);
+
+/* Whether the queue's declared or default settings allow the message. */
+ngx_uint_t ngx_queues_api_enqueue_fits(ngx_queues_api_enqueue_t *conf,
+    ngx_queues_store_send_t *message);
 
 
 /* "set_header=" of queues_enqueue. */

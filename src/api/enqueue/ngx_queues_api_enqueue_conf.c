@@ -405,7 +405,9 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                                                 &enqueue->address.names[2]);
         enqueue->declared = declared;
 
-        if (enqueue->reply && ngx_queues_api_reply_link(cf, enqueue) != NGX_OK) {
+        if ((enqueue->reply && ngx_queues_api_reply_link(cf, enqueue) != NGX_OK)
+            || ngx_queues_api_enqueue_spool_link(cf, enqueue) != NGX_OK)
+        {
             return NGX_ERROR;
         }
 

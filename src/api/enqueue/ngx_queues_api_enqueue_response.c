@@ -32,7 +32,12 @@ ngx_queues_api_enqueue_identify(ngx_queues_api_t *api, ngx_uint_t status,
                                 "it: GET the URL in the Location header.");
     }
 
-    ngx_queues_api_sent_write(&out, sent);
+    if (sent) {
+        ngx_queues_api_sent_write(&out, sent);
+
+    } else {
+        ngx_queues_json_bool(&out, "spooled", 1);
+    }
 
     (void) ngx_queues_api_end(api, status, &out);
 }

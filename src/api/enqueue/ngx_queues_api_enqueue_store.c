@@ -1,5 +1,5 @@
 
-/* Sends a request's message to Redis, and handles the failures. */
+/* Sends a request's message to Redis or the spool, and handles the failures. */
 
 #include "ngx_queues_api_enqueue.h"
 #include "../core/ngx_queues_api_sends.h"
@@ -85,6 +85,7 @@ ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
     ngx_queues_api_declared_t *archive = ctx->conf->archive;
 
     u_char                      token[NGX_QUEUES_BASE_UUID_LEN];
+    ngx_int_t                   rc;
     ngx_queues_store_send_t     message = ctx->message;
     ngx_queues_store_sending_t  send = {
         .root = api->root, .ref = api->ref, .messages = &message, .n = 1,
@@ -122,7 +123,12 @@ ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
         }
     }
 
-    ngx_queues_api_started(api, ngx_queues_store_send(&send));
+    rc = ctx->conf->spool
+         ? ngx_queues_spool_send(ctx->conf->spool, &send,
+                               ngx_queues_api_enqueue_fits(ctx->conf, &message))
+         : ngx_queues_store_send(&send);
+
+    ngx_queues_api_started(api, rc);
 }
 
 
@@ -150,7 +156,9 @@ ngx_queues_api_enqueue_done(void *data, ngx_queues_store_result_t *result)
             ngx_queues_api_enqueue_failed(api, result);
         }
 
-    } else if (result->code != NGX_QUEUES_STORE_OK) {
+    } else if (result->code != NGX_QUEUES_STORE_OK
+               && result->code != NGX_QUEUES_STORE_SPOOLED)
+    {
         ngx_queues_api_enqueue_failed(api, result);
 
     } else if (api->op->request) {

@@ -82,6 +82,27 @@ const ngx_command_t  ngx_queues_api_queen_commands[] = {
 };
 
 
+ngx_int_t
+ngx_queues_api_queen_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *qlcf)
+{
+    ngx_str_t  names[] = { qlcf->organization, qlcf->project, ngx_null_string };
+
+    return qlcf->api == &ngx_queues_api_queen_surface.conf
+           ? ngx_queues_spool_add_folder(cf, qlcf, names, &qlcf->spool) : NGX_OK;
+}
+
+
+ngx_queues_spool_folder_t *
+ngx_queues_api_queen_spool(ngx_queues_api_t *api)
+{
+    ngx_queues_conf_loc_t  *qlcf;
+
+    qlcf = ngx_http_get_module_loc_conf(api->op->request, ngx_queues_module);
+
+    return qlcf->spool;
+}
+
+
 /* the project is the location's, the queue's name is any text */
 
 static ngx_int_t

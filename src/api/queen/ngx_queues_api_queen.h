@@ -12,6 +12,7 @@
 #include "../../base/message/ngx_queues_base_lane.h"
 #include "../../base/text/ngx_queues_base_moment.h"
 #include "../../store/log/ngx_queues_store_log_inspect.h"
+#include "../../store/spool/ngx_queues_store_spool.h"
 
 
 /* bytes of a name, once canonical */
@@ -283,6 +284,17 @@ void ngx_queues_api_queen_put_counts(ngx_queues_json_t *out, uint64_t total,
 /* The surface's store_error. */
 void ngx_queues_api_queen_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
+
+/* Gives a merged location of this API its folder of queues_spool. */
+ngx_int_t ngx_queues_api_queen_merge(ngx_conf_t *cf,
+    ngx_queues_conf_loc_t *qlcf);
+
+/* That folder for a request, or NULL. */
+ngx_queues_spool_folder_t *ngx_queues_api_queen_spool(ngx_queues_api_t *api);
+
+/* Calls next, or responds with 503 if it would overtake spooled pushes. */
+void ngx_queues_api_queen_after_spool(ngx_queues_api_t *api,
+    ngx_queues_api_start_pt next);
 
 
 #pragma GCC visibility pop

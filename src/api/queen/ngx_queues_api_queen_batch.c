@@ -86,6 +86,28 @@ ngx_queues_api_queen_admit_done(ngx_queues_api_t *api,
 }
 
 
+void
+ngx_queues_api_queen_after_spool(ngx_queues_api_t *api,
+    ngx_queues_api_start_pt next)
+{
+    ngx_queues_spool_folder_t *folder = ngx_queues_api_queen_spool(api);
+
+    ngx_int_t  rc;
+
+    rc = folder ? ngx_queues_spool_await(folder, ngx_queues_api_done, api)
+                : NGX_DECLINED;
+
+    if (rc == NGX_DECLINED) {
+        next(api);
+        return;
+    }
+
+    api->next = next;
+
+    ngx_queues_api_await(api, ngx_queues_api_queen_admit_done, rc);
+}
+
+
 ngx_int_t
 ngx_queues_api_queen_split_acks(ngx_queues_api_t *api,
     ngx_queues_store_log_ack_t *acks, ngx_uint_t n,

@@ -1,7 +1,7 @@
 
 /*
- * The switches of maintenance.  Nothing is spooled here, so pushes are taken as
- * ever while theirs is on: it is kept and told for those who ask.
+ * The switches of maintenance.  That of pushes is only stored and reported:
+ * queues_spool takes a push only if Redis cannot.
  */
 
 #include "ngx_queues_api_queen.h"
@@ -19,8 +19,15 @@ ngx_queues_api_queen_switched(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_log_paused_t *paused = result->reply;
+    ngx_queues_spool_folder_t *folder = ngx_queues_api_queen_spool(api);
+    ngx_uint_t is_healthy = !(folder && ngx_queues_spool_is_failing());
 
-    ngx_queues_json_t  out;
+    ngx_queues_json_t          out;
+    ngx_queues_spool_status_t  spool = { .unstored_messages = 0 };
+
+    if (folder) {
+        ngx_queues_spool_status(folder, &spool);
+    }
 
     ngx_queues_api_begin(api, &out, 0);
 
@@ -32,8 +39,8 @@ ngx_queues_api_queen_switched(ngx_queues_api_t *api,
 
     } else if (api->route->method == NGX_HTTP_POST) {
         ngx_queues_json_bool(&out, "maintenanceMode", paused->push);
-        ngx_queues_json_uint(&out, "bufferedMessages", 0);
-        ngx_queues_json_bool(&out, "bufferHealthy", 1);
+        ngx_queues_json_uint(&out, "bufferedMessages", spool.unstored_messages);
+        ngx_queues_json_bool(&out, "bufferHealthy", is_healthy);
         ngx_queues_json_format(&out, "message", "Maintenance mode is %s; "
                                "messages are stored as usual",
                                paused->push ? "on" : "off");
@@ -41,9 +48,12 @@ ngx_queues_api_queen_switched(ngx_queues_api_t *api,
     } else {
         ngx_queues_json_bool(&out, "maintenanceMode", paused->push);
         ngx_queues_json_bool(&out, "popMaintenanceMode", paused->pop);
-        ngx_queues_api_queen_put_constant(&out,
-            "\"bufferedMessages\":0,\"bufferHealthy\":true,"
-            "\"bufferStats\":{\"pending\":0,\"failed\":0}");
+        ngx_queues_json_uint(&out, "bufferedMessages", spool.unstored_messages);
+        ngx_queues_json_bool(&out, "bufferHealthy", is_healthy);
+        ngx_queues_json_object(&out, "bufferStats");
+        ngx_queues_json_uint(&out, "pending", spool.unstored_messages);
+        ngx_queues_json_uint(&out, "failed", spool.rejected_messages);
+        ngx_queues_json_end_object(&out);
     }
 
     ngx_queues_api_end(api, NGX_HTTP_OK, &out);

@@ -160,7 +160,7 @@ ngx_queues_api_queen_producer(ngx_queues_api_t *api, ngx_str_t *text)
 
 static void
 ngx_queues_api_queen_push_respond(ngx_queues_api_t *api,
-    ngx_queues_store_log_push_t *push)
+    ngx_queues_store_log_push_t *push, ngx_uint_t is_spooled)
 {
     ngx_uint_t                    i;
     ngx_queues_json_t             out;
@@ -168,6 +168,7 @@ ngx_queues_api_queen_push_respond(ngx_queues_api_t *api,
 
     static ngx_str_t  queued = ngx_string("queued");
     static ngx_str_t  duplicate = ngx_string("duplicate");
+    static ngx_str_t  buffered = ngx_string("buffered");
 
     ngx_queues_api_json(api, &out, 192 * push->nitems);
     ngx_queues_json_array(&out, NULL);
@@ -177,12 +178,20 @@ ngx_queues_api_queen_push_respond(ngx_queues_api_t *api,
 
         ngx_queues_json_object(&out, NULL);
         ngx_queues_json_uint(&out, "index", i);
-        ngx_queues_api_queen_put_message(&out, "message_id", &item->place,
-                                         item->offset, item->ms);
+
+        if (is_spooled) {
+            ngx_queues_json_null(&out, "message_id");
+
+        } else {
+            ngx_queues_api_queen_put_message(&out, "message_id", &item->place,
+                                             item->offset, item->ms);
+        }
+
         ngx_queues_json_escaped(&out, "transaction_id", &item->id);
         ngx_queues_json_escaped(&out, "queueName", &item->queue);
         ngx_queues_json_escaped(&out, "status",
-                                item->duplicate ? &duplicate : &queued);
+                                is_spooled ? &buffered
+                                : item->duplicate ? &duplicate : &queued);
         ngx_queues_json_end_object(&out);
     }
 
@@ -201,8 +210,10 @@ static void
 ngx_queues_api_queen_push_done(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    if (result->code == NGX_QUEUES_STORE_OK) {
-        ngx_queues_api_queen_push_respond(api, api->data);
+    ngx_uint_t is_spooled = (result->code == NGX_QUEUES_STORE_SPOOLED);
+
+    if (result->code == NGX_QUEUES_STORE_OK || is_spooled) {
+        ngx_queues_api_queen_push_respond(api, api->data, is_spooled);
 
     } else {
         ngx_queues_api_queen_write_failed(api, api->data, result,
@@ -212,10 +223,26 @@ ngx_queues_api_queen_push_done(ngx_queues_api_t *api,
 
 
 static void
-ngx_queues_api_queen_push_start(ngx_queues_api_t *api)
+ngx_queues_api_queen_push_directly(ngx_queues_api_t *api)
 {
     ngx_queues_api_invoke_any(api, ngx_queues_store_log_push, api->data,
                               ngx_queues_api_queen_push_done);
+}
+
+
+static void
+ngx_queues_api_queen_push_start(ngx_queues_api_t *api)
+{
+    ngx_queues_spool_folder_t *folder = ngx_queues_api_queen_spool(api);
+
+    if (folder == NULL || !ngx_queues_spool_takes(api->data)) {
+        ngx_queues_api_queen_after_spool(api, ngx_queues_api_queen_push_directly);
+        return;
+    }
+
+    ngx_queues_api_await(api, ngx_queues_api_queen_push_done,
+                         ngx_queues_spool_push(folder, &api->root, api->data,
+                                               ngx_queues_api_done_any, api));
 }
 
 
@@ -236,7 +263,7 @@ ngx_queues_api_queen_push(ngx_queues_api_t *api)
     }
 
     if (push->nitems == 0) {
-        ngx_queues_api_queen_push_respond(api, push);
+        ngx_queues_api_queen_push_respond(api, push, 0);
         return;
     }
 

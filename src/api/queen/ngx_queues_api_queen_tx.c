@@ -424,12 +424,26 @@ ngx_queues_api_queen_tx_done(ngx_queues_api_t *api,
 
 
 static void
-ngx_queues_api_queen_tx_start(ngx_queues_api_t *api)
+ngx_queues_api_queen_tx_commit(ngx_queues_api_t *api)
 {
     ngx_queues_api_queen_tx_t *ctx = api->data;
 
     ngx_queues_api_invoke_any(api, ngx_queues_store_log_tx, &ctx->tx,
                               ngx_queues_api_queen_tx_done);
+}
+
+
+static void
+ngx_queues_api_queen_tx_start(ngx_queues_api_t *api)
+{
+    ngx_queues_api_queen_tx_t *ctx = api->data;
+
+    if (ctx->tx.push.nitems) {
+        ngx_queues_api_queen_after_spool(api, ngx_queues_api_queen_tx_commit);
+
+    } else {
+        ngx_queues_api_queen_tx_commit(api);
+    }
 }
 
 

@@ -569,6 +569,10 @@ ngx_queues_redis_risks_time(ngx_queues_redis_shard_t *shard, ngx_str_t *seconds)
     ahead = redis - ngx_time();
     behind = ngx_min(shard->inspect->started, ngx_time()) - redis;
 
+    /* one second can come from rounding */
+
+    shard->clock_offset = ahead > 1 ? ahead : behind > 1 ? -behind : 0;
+
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_CLOCK,
                            ngx_max(ahead, behind) > NGX_QUEUES_REDIS_MAX_SKEW,
                            "the Redis clock is %T s %s this node's clock",

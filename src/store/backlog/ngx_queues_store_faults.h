@@ -1,6 +1,6 @@
 
 /*
- * The faults behind the findings about the backlog, and about nodes that
+ * The faults behind the findings about the backlog, the spool, and nodes that
  * disagree.  A node's workers share them.
  */
 

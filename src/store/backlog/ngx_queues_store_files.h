@@ -47,7 +47,6 @@ typedef void (*ngx_queues_files_done_pt)(void *data, ngx_queues_file_t *files,
 void ngx_queues_files_prepare(ngx_cycle_t *cycle);
 
 void ngx_queues_files_init(ngx_cycle_t *cycle);
-void ngx_queues_files_exit(void);
 
 /* The directory's id as this worker last read it; NULL if it never could. */
 ngx_str_t *ngx_queues_files_directory_id(void);

@@ -74,7 +74,6 @@ ngx_queues_files_create_id(ngx_fd_t directory)
                     + NGX_QUEUES_BASE_DIRECTORY_LEN];
     u_char     random[NGX_QUEUES_BASE_DIRECTORY_LEN / 2];
     u_char     line[NGX_QUEUES_BASE_DIRECTORY_LEN + sizeof("\n")];
-    ngx_fd_t   parent;
     ngx_err_t  err;
 
     if (RAND_bytes(random, sizeof(random)) != 1) {
@@ -105,14 +104,7 @@ ngx_queues_files_create_id(ngx_fd_t directory)
         err = ngx_errno;
     }
 
-    /* nginx may have just created the directory; its parent may be private */
-
-    parent = openat(directory, "..", NGX_QUEUES_FILES_DIRECTORY);
-
-    if (parent != -1) {
-        (void) ngx_queues_files_sync_entries(parent);
-        (void) close(parent);
-    }
+    ngx_queues_files_sync_parent(directory);
 
     return err;
 }
@@ -143,35 +135,6 @@ ngx_queues_files_path_of(ngx_cycle_t *cycle)
 }
 
 
-/* As ngx_create_paths(), but an error here would end the master in a reload. */
-
-static void
-ngx_queues_files_set_owner(ngx_cycle_t *cycle, const char *path)
-{
-    ngx_file_info_t   info;
-    ngx_core_conf_t  *ccf;
-
-    ccf = (ngx_core_conf_t *) ngx_get_conf(cycle->conf_ctx, ngx_core_module);
-
-    if (ccf->user == (ngx_uid_t) NGX_CONF_UNSET_UINT) {
-        return;
-    }
-
-    if (ngx_file_info(path, &info) == NGX_FILE_ERROR
-        || (info.st_uid != ccf->user && chown(path, ccf->user, -1) == -1)
-        || ((info.st_mode & S_IRWXU) != S_IRWXU
-            && chmod(path, info.st_mode | S_IRWXU) == -1))
-    {
-        /* the log of the other warnings that "nginx -t" prints */
-
-        ngx_log_error(NGX_LOG_WARN, cycle->old_cycle->log, ngx_errno,
-                      "cannot give the backlog directory \"%s\" to the worker "
-                      "user; run \"queuectl doctor\" to check that the workers "
-                      "can use it", path);
-    }
-}
-
-
 void
 ngx_queues_files_prepare(ngx_cycle_t *cycle)
 {
@@ -195,7 +158,7 @@ ngx_queues_files_prepare(ngx_cycle_t *cycle)
         return;
     }
 
-    ngx_queues_files_set_owner(cycle, (char *) conf->name.data);
+    ngx_queues_files_set_owner(cycle, (char *) conf->name.data, "backlog");
 
     if (ngx_test_config) {
         return;

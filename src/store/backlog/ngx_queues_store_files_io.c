@@ -8,14 +8,6 @@
 #include "ngx_queues_store_files_io.h"
 #include "ngx_queues_store_tokens.h"
 
-#include <sys/statvfs.h>
-
-
-/* O_NONBLOCK: opening a FIFO must not hang */
-#define NGX_QUEUES_FILES_INPUT        (O_RDONLY|O_NONBLOCK|O_CLOEXEC)
-
-/* or a tenth of all; a default ext4 has this many for each GiB */
-#define NGX_QUEUES_FILES_FREE_INODES  65536
 
 /* room for a record's clear header */
 #define NGX_QUEUES_FILES_HEADER_MAX   4096
@@ -37,17 +29,6 @@ ngx_queues_files_io_error(ngx_queues_files_task_t *task)
 {
     return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_IO_ERROR,
                                   ngx_errno);
-}
-
-
-void
-ngx_queues_files_close(ngx_fd_t fd)
-{
-    ngx_err_t  err;
-
-    err = ngx_errno;
-    (void) close(fd);
-    ngx_set_errno(err);
 }
 
 
@@ -108,61 +89,26 @@ ngx_queues_files_verify_id(ngx_queues_files_task_t *task, ngx_fd_t directory)
 }
 
 
-ngx_int_t
-ngx_queues_files_write_all(ngx_fd_t fd, const u_char *p, size_t size)
-{
-    ssize_t  n;
-
-    for ( /* void */ ; size; p += n, size -= n) {
-        n = write(fd, p, size);
-
-        if (n == -1) {
-            return NGX_ERROR;
-        }
-    }
-
-    return NGX_OK;
-}
-
-
-/* EINVAL: the file system cannot sync a directory, as with SMB. */
-
-ngx_int_t
-ngx_queues_files_sync_entries(ngx_fd_t directory)
-{
-    return (fsync(directory) == 0 || ngx_errno == NGX_EINVAL) ? NGX_OK
-                                                              : NGX_ERROR;
-}
-
-
 /* Sets the free space and inodes, and fails if either is below its reserve. */
 
 static ngx_int_t
 ngx_queues_files_measure(ngx_queues_files_task_t *task, ngx_fd_t directory)
 {
-    struct statvfs  fs;
+    ngx_queues_files_space_t  space;
 
-    if (fstatvfs(directory, &fs) == -1) {
+    if (ngx_queues_files_space(directory, &space) != NGX_OK) {
         return ngx_queues_files_io_error(task);
     }
 
-    /* bucket mounts report more than an off_t holds */
-
-    if (__builtin_mul_overflow(fs.f_bavail, fs.f_frsize, &task->outcome.free)) {
-        task->outcome.free = NGX_MAX_OFF_T_VALUE;
-    }
-
-    task->outcome.inodes = (fs.f_files && fs.f_favail <= NGX_MAX_OFF_T_VALUE)
-                           ? (off_t) fs.f_favail : -1;
+    task->outcome.free = space.free;
+    task->outcome.inodes = space.inodes;
 
     if (task->outcome.free < task->conf->min_free) {
         return ngx_queues_files_error(&task->outcome, NGX_QUEUES_FILES_NO_SPACE,
                                       0);
     }
 
-    if (task->conf->min_free
-        && fs.f_favail < ngx_min(fs.f_files / 10, NGX_QUEUES_FILES_FREE_INODES))
-    {
+    if (task->conf->min_free && space.lacks_inodes) {
         return ngx_queues_files_error(&task->outcome,
                                       NGX_QUEUES_FILES_NO_INODES, 0);
     }
@@ -185,8 +131,7 @@ ngx_queues_files_check(ngx_queues_files_task_t *task, ngx_fd_t directory)
 
 /*
  * Creates the organization, the project and the folder, and opens the last.
- * It syncs the parent of an existing one too, because its creator may not have
- * done that yet.  It follows no symbolic link, because cleanup would not.
+ * It follows no symbolic link, because cleanup would not.
  */
 
 static ngx_fd_t
@@ -203,13 +148,7 @@ ngx_queues_files_create_folder(ngx_queues_files_task_t *task,
 
     while (name && fd != -1) {
         parent = fd;
-        fd = -1;
-
-        if ((mkdirat(parent, name, 0700) == 0 || ngx_errno == NGX_EEXIST)
-            && ngx_queues_files_sync_entries(parent) == NGX_OK)
-        {
-            fd = openat(parent, name, NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
-        }
+        fd = ngx_queues_files_make_folder(parent, name);
 
         if (parent != directory) {
             ngx_queues_files_close(parent);
@@ -240,14 +179,13 @@ ngx_queues_files_open_folder(ngx_queues_files_task_t *task, ngx_fd_t directory)
 }
 
 
-/* Sets the item's size once its file exists, even if the rest fails. */
+/* Sets the item's size if it has written the file. */
 
 static ngx_int_t
 ngx_queues_files_write_item(ngx_queues_files_task_t *task, ngx_fd_t folder,
     ngx_queues_files_item_t *item)
 {
     u_char     *record, *end;
-    ngx_fd_t    fd;
     ngx_int_t   rc;
 
     record = malloc(ngx_queues_base_record_bound(item->total));
@@ -262,26 +200,17 @@ ngx_queues_files_write_item(ngx_queues_files_task_t *task, ngx_fd_t folder,
                                       NGX_ENOMEM);
     }
 
-    fd = openat(folder, (char *) item->name,
-                O_WRONLY|O_CREAT|O_EXCL|O_CLOEXEC, 0600);
+    rc = ngx_queues_files_create(folder, item->name,
+                                 &(ngx_str_t) { end - record, record });
 
-    if (fd == -1) {
-        rc = ngx_queues_files_io_error(task);
-        free(record);
-        return rc;
+    if (rc == NGX_OK) {
+        item->file.size = end - record;
+
+    } else {
+        (void) ngx_queues_files_io_error(task);
     }
-
-    item->file.size = end - record;
-
-    rc = (ngx_queues_files_write_all(fd, record, item->file.size) == NGX_OK
-          && fsync(fd) == 0)
-         ? NGX_OK : ngx_queues_files_io_error(task);
 
     free(record);
-
-    if (close(fd) == -1 && rc == NGX_OK) {
-        return ngx_queues_files_io_error(task);
-    }
 
     return rc;
 }
@@ -354,48 +283,6 @@ ngx_queues_files_damaged(ngx_queues_files_task_t *task)
 }
 
 
-/* Reads a whole file into text->data, which the caller frees in any case. */
-
-static ngx_int_t
-ngx_queues_files_load(ngx_queues_files_task_t *task, ngx_fd_t fd,
-    ngx_str_t *text)
-{
-    size_t           max;
-    ssize_t          n;
-    ngx_file_info_t  info;
-
-    if (ngx_fd_info(fd, &info) == -1) {
-        return ngx_queues_files_io_error(task);
-    }
-
-    max = ngx_queues_base_record_bound(task->items->total)
-          + NGX_QUEUES_FILES_HEADER_MAX;
-
-    if (!ngx_is_file(&info) || info.st_size == 0 || info.st_size > (off_t) max)
-    {
-        return ngx_queues_files_damaged(task);
-    }
-
-    text->data = malloc(info.st_size);
-    if (text->data == NULL) {
-        return ngx_queues_files_io_error(task);
-    }
-
-    while (text->len < (size_t) info.st_size) {
-        n = read(fd, text->data + text->len, info.st_size - text->len);
-
-        if (n <= 0) {
-            return n == 0 ? ngx_queues_files_damaged(task)
-                          : ngx_queues_files_io_error(task);
-        }
-
-        text->len += n;
-    }
-
-    return NGX_OK;
-}
-
-
 static ngx_int_t
 ngx_queues_files_decode(ngx_queues_files_task_t *task, const ngx_str_t *text)
 {
@@ -439,14 +326,25 @@ ngx_queues_files_read_file(ngx_queues_files_task_t *task, ngx_fd_t directory)
 {
     ngx_fd_t   fd;
     ngx_err_t  err;
-    ngx_str_t  text = ngx_null_string;
+    ngx_int_t  rc;
+    ngx_str_t  text;
 
     fd = openat(directory, (char *) task->path,
                 NGX_QUEUES_FILES_INPUT|O_NOFOLLOW);
 
     if (fd != -1) {
-        if (ngx_queues_files_load(task, fd, &text) == NGX_OK) {
+        rc = ngx_queues_files_load(fd,
+                               ngx_queues_base_record_bound(task->items->total)
+                               + NGX_QUEUES_FILES_HEADER_MAX, &text);
+
+        if (rc == NGX_OK) {
             (void) ngx_queues_files_decode(task, &text);
+
+        } else if (rc == NGX_DECLINED) {
+            (void) ngx_queues_files_damaged(task);
+
+        } else {
+            (void) ngx_queues_files_io_error(task);
         }
 
         free(text.data);

@@ -19,8 +19,6 @@
 #define NGX_QUEUES_FILES_STALLED       8
 #define NGX_QUEUES_FILES_HUNG_CHECKS   4
 
-#define NGX_QUEUES_FILES_LINGER        1000     /* ms */
-
 #define ngx_queues_files_is_writer(task)                                      \
     ((task)->kind == NGX_QUEUES_FILES_WRITE                                   \
      || (task)->kind == NGX_QUEUES_FILES_REMOVE                               \
@@ -30,14 +28,12 @@
 typedef struct {
     ngx_queue_t   waiting;      /* writers beyond the limit */
     ngx_queue_t   overdue;
-    ngx_event_t   linger;       /* keeps an exiting worker for overdue tasks */
     ngx_msec_t    timeout;
     size_t        bytes;
     ngx_uint_t    writers;      /* that are posted */
     ngx_uint_t    overdue_writers;
     ngx_uint_t    checks;       /* that are posted */
     ngx_uint_t    late_ids;     /* timeouts since a task last returned */
-    ngx_flag_t    closed;       /* the thread pool is gone */
 } ngx_queues_files_queue_t;
 
 
@@ -46,20 +42,6 @@ static void ngx_queues_files_op_end(ngx_event_t *ev);
 
 
 static ngx_queues_files_queue_t  ngx_queues_files_queue;
-
-
-/* Without this timer, nginx would wait for the threads in a busy loop. */
-
-static void
-ngx_queues_files_linger(ngx_event_t *ev)
-{
-    if (!ngx_queue_empty(&ngx_queues_files_queue.overdue)) {
-        ngx_add_timer(ev, NGX_QUEUES_FILES_LINGER);
-
-    } else if (ev->timer_set) {
-        ngx_del_timer(ev);
-    }
-}
 
 
 void
@@ -75,16 +57,6 @@ ngx_queues_files_queue_init(ngx_cycle_t *cycle)
     ngx_queue_init(&q->overdue);
 
     q->timeout = qmcf->redis.timeout;
-    q->linger.handler = ngx_queues_files_linger;
-    q->linger.data = q;
-    q->linger.log = cycle->log;
-}
-
-
-void
-ngx_queues_files_exit(void)
-{
-    ngx_queues_files_queue.closed = 1;
 }
 
 
@@ -198,23 +170,11 @@ ngx_queues_files_fail(ngx_queues_files_task_t *task,
 static void
 ngx_queues_files_post(ngx_queues_files_task_t *task)
 {
-#if (NGX_THREADS)
-
-    task->thread.ctx = task;
-    task->thread.handler = ngx_queues_files_run;
-    task->thread.event.handler = ngx_queues_files_returned;
-    task->thread.event.data = task;
-    task->thread.event.log = ngx_cycle->log;
-
-    task->posted = !ngx_queues_files_queue.closed
-                   && ngx_thread_task_post(task->conf->threads, &task->thread)
-                      == NGX_OK;
-
-#else
-
-    (void) ngx_queues_files_returned;
-
-#endif
+    task->posted = ngx_queues_files_run_thread(task->conf->threads,
+                                               &task->thread,
+                                               ngx_queues_files_run,
+                                               ngx_queues_files_returned, task)
+                   == NGX_OK;
 
     if (!task->posted) {
         ngx_queues_files_fail(task, NGX_QUEUES_FILES_BUSY);
@@ -421,7 +381,7 @@ ngx_queues_files_returned(ngx_event_t *ev)
         q->overdue_writers -= ngx_queues_files_is_writer(task);
 
         ngx_queue_remove(&task->queue);
-        ngx_queues_files_linger(&q->linger);
+        ngx_queues_files_linger(-1);
     }
 
     if (task->op) {
@@ -464,7 +424,7 @@ ngx_queues_files_abandon(ngx_queues_files_task_t *task)
     }
 
     q->overdue_writers += ngx_queues_files_is_writer(task);
-    ngx_queues_files_linger(&q->linger);
+    ngx_queues_files_linger(1);
 
     return task->began ? NGX_QUEUES_FILES_TIMEOUT : NGX_QUEUES_FILES_LATE_ID;
 }

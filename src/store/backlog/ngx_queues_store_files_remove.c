@@ -76,13 +76,9 @@ ngx_queues_files_empty_folder(ngx_queues_files_task_t *task, ngx_fd_t project,
     struct dirent  *entry;
 
     fd = openat(project, name, NGX_QUEUES_FILES_DIRECTORY|O_NOFOLLOW);
-    if (fd == -1) {
-        return NGX_ERROR;
-    }
 
-    dir = fdopendir(fd);
+    dir = ngx_queues_files_entries(fd);
     if (dir == NULL) {
-        ngx_queues_files_close(fd);
         return NGX_ERROR;
     }
 

@@ -6,11 +6,8 @@
 
 
 #include "ngx_queues_store_files.h"
+#include "../core/ngx_queues_store_disk.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
-
-#if (NGX_THREADS)
-#include <ngx_thread_pool.h>
-#endif
 
 
 #define NGX_QUEUES_FILES_ID           "id"
@@ -125,9 +122,7 @@ struct ngx_queues_files_task_s {
 
     /* the worker's */
 
-#if (NGX_THREADS)
-    ngx_thread_task_t                thread;
-#endif
+    ngx_queues_files_thread_t        thread;
     ngx_queue_t                      queue;     /* while waiting or overdue */
     ngx_queues_files_op_t           *op;        /* NULL once that has ended */
     size_t                           size;      /* of this allocation */

@@ -78,6 +78,7 @@ ngx_queues_pack_copy(ngx_queues_pack_t *pack,
         || ngx_queues_text_keep(pool, &pack->plain.root) != NGX_OK
         || ngx_queues_text_keep(pool, &pack->plain.ref) != NGX_OK
         || ngx_queues_text_keep(pool, &pack->plain.slot) != NGX_OK
+        || ngx_queues_text_keep(pool, &pack->plain.ticket.text) != NGX_OK
         || ngx_queues_text_keep(pool, &pack->plain.archive) != NGX_OK)
     {
         return NGX_ERROR;
@@ -497,11 +498,13 @@ ngx_queues_pack_done(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_pack_t *pack = data;
 
-    if (result->code != NGX_QUEUES_STORE_OK) {
-        ngx_queues_permit_forget(&pack->permit);
+    if (result->code == NGX_QUEUES_STORE_OK) {
+        if (pack->step == NGX_QUEUES_PACK_PACKED) {
+            ngx_queues_pack_count(pack, result->reply);
+        }
 
-    } else if (pack->step == NGX_QUEUES_PACK_PACKED) {
-        ngx_queues_pack_count(pack, result->reply);
+    } else if (result->code != NGX_QUEUES_STORE_OUT_OF_TURN) {
+        ngx_queues_permit_forget(&pack->permit);
     }
 
     if (result->code != NGX_QUEUES_STORE_PACK) {

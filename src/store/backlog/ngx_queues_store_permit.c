@@ -50,7 +50,7 @@ ngx_queues_permit_may_be_duplicate(const ngx_queues_store_sending_t *send)
         }
     }
 
-    return send->slot.len != 0;
+    return send->slot.len || send->ticket.is_replay;
 }
 
 

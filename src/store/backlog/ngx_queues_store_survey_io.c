@@ -65,7 +65,6 @@ ngx_queues_survey_open(ngx_fd_t directory,
     const ngx_queues_survey_position_t *position, ngx_queues_survey_level_e level,
     const u_char *folder)
 {
-    DIR         *dir;
     ngx_fd_t     fd, parent;
     ngx_uint_t   i;
     const char  *path[] = {
@@ -89,13 +88,7 @@ ngx_queues_survey_open(ngx_fd_t directory,
         }
     }
 
-    dir = fd == -1 ? NULL : fdopendir(fd);
-
-    if (dir == NULL && fd != -1) {
-        ngx_queues_files_close(fd);
-    }
-
-    return dir;
+    return ngx_queues_files_entries(fd);
 }
 
 

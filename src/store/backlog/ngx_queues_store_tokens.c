@@ -206,11 +206,10 @@ ngx_queues_tokens_list(ngx_queues_files_task_t *task, ngx_fd_t directory)
         return;
     }
 
-    dir = fdopendir(folder);
+    dir = ngx_queues_files_entries(folder);
 
     if (dir == NULL) {
         (void) ngx_queues_files_io_error(task);
-        ngx_queues_files_close(folder);
         return;
     }
 

@@ -32,6 +32,11 @@ typedef enum {
     NGX_QUEUES_STORE_PROJECT_LIMIT,
     NGX_QUEUES_STORE_BAD_SCHEDULE,       /* detail quotes the field first */
 
+    /* with a ticket */
+    NGX_QUEUES_STORE_SPOOLED,            /* accepted, but without a reply: it is
+                                            in a file, or was stored before */
+    NGX_QUEUES_STORE_OUT_OF_TURN,        /* its predecessor is missing */
+
     NGX_QUEUES_STORE_IS_FIFO,            /* send, without groups */
     NGX_QUEUES_STORE_NOT_FIFO,           /* send with groups, update */
     NGX_QUEUES_STORE_NO_DEDUPLICATION,   /* send: an id is needed */
@@ -94,6 +99,13 @@ typedef struct {
 } ngx_queues_store_place_t;
 
 
+/* the last argument of a request of queues_spool: see redis/lib/ticket.lua */
+typedef struct {
+    ngx_str_t                 text;      /* empty: it has none */
+    ngx_uint_t                is_replay;
+} ngx_queues_store_ticket_t;
+
+
 /*
  * One result for all operations.  It and all that it points to live until
  * done returns.
@@ -112,6 +124,10 @@ struct ngx_queues_store_result_s {
                                                  memory */
     ngx_uint_t                    reserve;    /* unavailable: what is left of
                                                  it is for other senders */
+    unsigned                      outage:1;   /* unavailable: Redis is at fault,
+                                                 not the request or its data */
+    unsigned                      never_fits:1;  /* project limit: consumers
+                                                    cannot make room */
     unsigned                      unsent:1;   /* unavailable: there was no
                                                  connection */
     unsigned                      unreadable:1;  /* unavailable: this node

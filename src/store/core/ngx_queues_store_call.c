@@ -45,6 +45,7 @@ static ngx_queues_store_error_t  ngx_queues_store_errors[] = {
     { ngx_string("FIFOFAIR"), NGX_QUEUES_STORE_FIFO_FAIR },
     { ngx_string("FIFOLIMIT"), NGX_QUEUES_STORE_FIFO_GROUP_LIMIT },
     { ngx_string("PACK"), NGX_QUEUES_STORE_PACK },
+    { ngx_string("OUTOFTURN"), NGX_QUEUES_STORE_OUT_OF_TURN },
     { ngx_string("NODLQ"), NGX_QUEUES_STORE_NO_DEAD_LETTER },
     { ngx_string("DLQKIND"), NGX_QUEUES_STORE_DEAD_LETTER_KIND },
     { ngx_string("DLQSELF"), NGX_QUEUES_STORE_DEAD_LETTER_SELF },
@@ -162,8 +163,8 @@ ngx_queues_store_call_start(ngx_queues_store_call_t *call, ngx_str_t *args,
 {
     if (((call->function->flags & NGX_QUEUES_FUNCTION_FALLBACK)
          && ngx_queues_store_call_keep(call, args, nargs) != NGX_OK)
-        || ngx_queues_redis_call(call->function->name, &call->root, args, nargs,
-                                 call->durable, NULL,
+        || ngx_queues_redis_call(ngx_queues_store_call_name(call), &call->root,
+                                 args, nargs, call->durable, NULL,
                                  ngx_queues_store_call_done, call)
            != NGX_OK)
     {
@@ -261,6 +262,11 @@ static ngx_int_t
 ngx_queues_store_call_reply(ngx_queues_store_call_t *call,
     ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
 {
+    if (call->ticket.text.len && ngx_queues_text_is(&reply->str, "KNOWN")) {
+        result->code = NGX_QUEUES_STORE_SPOOLED;
+        return NGX_OK;
+    }
+
     if (call->durable) {
         ngx_queues_redis_accepted += ngx_max(call->messages, 1);
     }
@@ -354,7 +360,6 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
 
     } else if (rc == NGX_QUEUES_REDIS_APP) {
         ngx_queues_store_call_error(call, &reply->str, &result);
-        ngx_queues_store_count_rejection(&result);
 
         /* admission may have begun a measurement, which maintenance finishes */
 
@@ -367,6 +372,12 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
         result.reason = ngx_queues_redis_result_text(rc);
         result.full = (rc == NGX_QUEUES_REDIS_OOM);
         result.unsent = (rc == NGX_QUEUES_REDIS_DOWN);
+        result.outage = (rc != NGX_QUEUES_REDIS_SCRIPT);
+    }
+
+    /* the spool counts a request only if it does not accept it either */
+
+    if (call->ticket.text.len == 0) {
         ngx_queues_store_count_rejection(&result);
     }
 
@@ -435,7 +446,7 @@ ngx_queues_store_call_error(ngx_queues_store_call_t *call, ngx_str_t *text,
     ngx_str_t                  code, rest;
     ngx_queues_store_error_t  *e;
 
-    if (ngx_queues_store_failure(&call->root, text, result) == NGX_OK) {
+    if (ngx_queues_store_failure(call, text, result) == NGX_OK) {
         return;
     }
 

@@ -19,6 +19,9 @@
 #define NGX_QUEUES_STORE_TOKEN_SIZE  5
 #define NGX_QUEUES_STORE_TOKEN_MASK  (((uint64_t) 1 << 40) - 1)
 
+#define ngx_queues_store_call_name(call)                                      \
+    ((call)->ticket.text.len ? (call)->function->once : (call)->function->name)
+
 
 /* what becomes of the last arguments of merged calls */
 typedef enum {
@@ -48,6 +51,9 @@ typedef void (*ngx_queues_store_late_pt)(ngx_queues_store_call_t *call,
 struct ngx_queues_store_call_s {
     const ngx_queues_function_t *function;
     void                        *context;
+
+    /* its text lives until the call has started */
+    ngx_queues_store_ticket_t    ticket;
 
     /* a coalesced call: how many messages it can store, return or remove */
     ngx_uint_t                   messages;
@@ -155,8 +161,11 @@ void ngx_queues_store_call_end(ngx_queues_store_call_t *call,
     ngx_queues_store_result_t *result);
 
 /* Fills result from an error of Report.fail(); NGX_DECLINED for others. */
-ngx_int_t ngx_queues_store_failure(ngx_str_t *root, ngx_str_t *text,
-    ngx_queues_store_result_t *result);
+ngx_int_t ngx_queues_store_failure(ngx_queues_store_call_t *call,
+    ngx_str_t *text, ngx_queues_store_result_t *result);
+
+/* The reason that such a result has with the code of a limit. */
+const char *ngx_queues_store_failure_reason(ngx_queues_store_code_e code);
 
 /* Counts a call that failed for lack of space, by its reason. */
 void ngx_queues_store_count_rejection(ngx_queues_store_result_t *result);

@@ -55,9 +55,9 @@ ngx_queues_store_call_coalesce(ngx_queues_store_call_t *call, ngx_str_t *args,
     ngx_queues_coalescer_t       *coalescer;
     ngx_queues_coalesce_batch_t  *batch;
 
-    coalescer = ngx_queues_coalesce_find(call, call->follows
-                                               ? call->follows->name
-                                               : call->function->name);
+    coalescer = ngx_queues_coalesce_find(call,
+                              call->follows ? call->follows->name
+                                            : ngx_queues_store_call_name(call));
     if (coalescer == NULL) {
         ngx_queues_store_call_free(call);
         return NGX_ERROR;

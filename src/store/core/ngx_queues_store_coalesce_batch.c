@@ -211,7 +211,8 @@ ngx_queues_coalesce_send(ngx_queues_coalesce_batch_t *batch,
     if (batch->ncalls == 1) {
         entry = batch->entries[0];
 
-        return ngx_queues_coalesce_call(batch, entry->call->function->name,
+        return ngx_queues_coalesce_call(batch,
+                                        ngx_queues_store_call_name(entry->call),
                                         entry->args, entry->nargs, done, batch);
     }
 
@@ -323,7 +324,7 @@ ngx_queues_coalesce_dispatch(ngx_queues_coalesce_batch_t *batch,
         /* the batch reached its work limit before this call ran */
 
         if (call->answered
-            || ngx_queues_coalesce_call(batch, call->function->name,
+            || ngx_queues_coalesce_call(batch, ngx_queues_store_call_name(call),
                                         entry->args, entry->nargs,
                                         ngx_queues_store_call_done, call)
                != NGX_OK)

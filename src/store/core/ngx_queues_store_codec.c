@@ -151,6 +151,10 @@ ngx_queues_store_start(ngx_queues_store_call_t *call, const void *args)
         ngx_queues_encode(&encoder, function->args, args);
     }
 
+    if (call->ticket.text.len) {
+        ngx_queues_encode_text(&encoder, &call->ticket.text);
+    }
+
     if (encoder.failed) {
         ngx_queues_store_call_free(call);
         rc = NGX_ERROR;

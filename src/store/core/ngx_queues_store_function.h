@@ -112,6 +112,7 @@ typedef ngx_int_t (*ngx_queues_store_parse_pt)(ngx_queues_store_call_t *call,
 
 struct ngx_queues_function_s {
     const char                  *name;
+    const char                  *once;       /* its name with a ticket */
     ngx_uint_t                   flags;
     const ngx_queues_column_t   *args;       /* NULL: none */
 

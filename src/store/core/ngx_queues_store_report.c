@@ -15,6 +15,7 @@ typedef struct {
     time_t                    logged;
     unsigned                  full:1;
     unsigned                  reserve:1;
+    unsigned                  never_fits:1;
 } ngx_queues_store_failure_t;
 
 
@@ -38,6 +39,8 @@ static ngx_queues_store_failure_t  ngx_queues_store_failures[] = {
       .reason = "the queue is full" },
     { ngx_string("PROJECTLIMIT "), NGX_QUEUES_STORE_PROJECT_LIMIT,
       .reason = "the project has reached its limit" },
+    { ngx_string("PROJECTCAP "), NGX_QUEUES_STORE_PROJECT_LIMIT,
+      .reason = "the project has reached its limit", .never_fits = 1 },
     { ngx_string("SCHEDULE "), NGX_QUEUES_STORE_BAD_SCHEDULE,
       .reason = "a schedule from the API needs fair groups or a larger message "
                 "size; keep that setting, or change the schedule" },
@@ -47,8 +50,21 @@ static ngx_queues_store_failure_t  ngx_queues_store_failures[] = {
 };
 
 
+const char *
+ngx_queues_store_failure_reason(ngx_queues_store_code_e code)
+{
+    ngx_queues_store_failure_t *failure = ngx_queues_store_failures;
+
+    while (failure->reason && failure->code != code) {
+        failure++;
+    }
+
+    return failure->reason;
+}
+
+
 ngx_int_t
-ngx_queues_store_failure(ngx_str_t *root, ngx_str_t *text,
+ngx_queues_store_failure(ngx_queues_store_call_t *call, ngx_str_t *text,
     ngx_queues_store_result_t *result)
 {
     u_char                      *start, *last, *suffix;
@@ -79,17 +95,21 @@ ngx_queues_store_failure(ngx_str_t *root, ngx_str_t *text,
     result->reason = failure->reason;
     result->full = failure->full;
     result->reserve = failure->reserve;
+    result->outage = failure->full || failure->reserve;
+    result->never_fits = failure->never_fits;
     result->detail.data = start;
     result->detail.len = (suffix ? suffix : last) - start;
 
     if (failure->code != NGX_QUEUES_STORE_LIMIT
         && failure->code != NGX_QUEUES_STORE_BAD_SCHEDULE
+        && !call->ticket.is_replay
         && failure->logged != ngx_time())
     {
         failure->logged = ngx_time();
 
         ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                      "operation on %V rejected: %V", root, &result->detail);
+                      "operation on %V rejected: %V", &call->root,
+                      &result->detail);
     }
 
     return NGX_OK;

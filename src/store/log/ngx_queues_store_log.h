@@ -54,6 +54,7 @@ typedef struct {
     ngx_str_t                       producer;  /* empty: none */
     ngx_queues_store_log_item_t    *items;
     ngx_uint_t                      nitems;
+    ngx_queues_store_ticket_t       ticket;
 } ngx_queues_store_log_push_t;
 
 

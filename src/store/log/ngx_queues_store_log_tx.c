@@ -178,6 +178,7 @@ static const ngx_queues_function_t  ngx_queues_store_log_tx_function = {
 
 static const ngx_queues_function_t  ngx_queues_store_log_push_function = {
     .name = "log_push",
+    .once = "log_push_once",
     .flags = NGX_QUEUES_FUNCTION_DURABLE|NGX_QUEUES_FUNCTION_COALESCED,
     .args = ngx_queues_columns(
         ngx_queues_column_struct(ngx_queues_log_tx_args_t, push,
@@ -218,6 +219,7 @@ ngx_queues_store_log_start(const ngx_queues_function_t *function,
     call->pool = ngx_create_pool(NGX_QUEUES_STORE_LOG_POOL, ngx_cycle->log);
     call->durable |= (tx->push.nitems != 0);
     call->messages = tx->push.nitems;
+    call->ticket = tx->push.ticket;
 
     if (function == &ngx_queues_store_log_ack_function) {
         call->messages = tx->nacks;
