@@ -38,7 +38,7 @@ QUICK_TESTS := $(call tests,admin/health admin/log_variables admin/metrics \
     queues/redrive queues/retries queues/schedule queues/send queues/send_calls \
     queues/starvation queues/visibility queues/waiters queues/*_routes \
     redis/cluster_coalescing redis/failover redis/full redis/modes redis/tls \
-    replies/pull replies/push schedule/runs schedule/setting \
+    replies/pull replies/push schedule/runs schedule/setting spool/outage \
     source/build source/format source/*_blocks \
     sqs/interfaces sqs/queues sqs/receipts sqs/signature)
 

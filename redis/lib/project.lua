@@ -11,6 +11,8 @@
 --     root:a  expiring string, the maintenance lease:
 --             "worker@time-taken due-time"
 --     root:ex sorted set: see lib/lifetime.lua
+--     root:tk:PAGE
+--             hash: see lib/ticket.lua
 
 local Project = ...
 local try = redis.pcall

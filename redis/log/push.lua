@@ -158,6 +158,10 @@ local function plan_requests(context, requests)
             return nil, failure
         end
 
+        for number = 1, requests[index].arrived and #appends or 0 do
+            appends[number].arrived = requests[index].arrived
+        end
+
         replies[index] = appends
     end
 

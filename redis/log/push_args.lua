@@ -231,10 +231,6 @@ function PushArgs.read_push(context, args, start)
             return nil, Report.wrong('log_push')
         end
 
-        if args.arrived then
-            append.arrived = args.arrived
-        end
-
         log.ask = not generated_ids or log.ask
         appends[index], at = append, following
     end

@@ -28,12 +28,14 @@ my %keys = ('qk_all' => 'queues.metrics.read */*',
 
 my $p = NgxQueues::Push->new(workers => 2,
     http => 'queues_zone queues 1m; queues_project_limit * memory=1g;
-             queues_backlog_path %%DIR%%/backlog; queues_gate acme/shop/app;',
+             queues_backlog_path %%DIR%%/backlog; queues_gate acme/shop/app;
+             queues_spool %%DIR%%/spool min_free=0;',
     keys => [map { sha256_hex($_) . " $_ $keys{$_}" } sort keys %keys],
     locations => <<'END');
 location / { queues_api; client_max_body_size 16k; }
 location /v1/projects/ { queues_pubsub_api acme; queues_auth off; }
-location /api/v1/ { queues_queen_api acme/queen; queues_auth off; }
+location /api/v1/ { queues_queen_api acme/queen; queues_auth off; queues_spool off; }
+location /spooled/ { queues_queen_api acme/queen; }
 location = /metrics { queues_metrics; queues_auth off; }
 location = /gated { queues_wait acme/shop/app; proxy_pass http://127.0.0.1:%%PORT%%/; }
 location = /guarded { queues_metrics; queues_rate_limit organization=1/m; }
@@ -238,7 +240,7 @@ is($m->look('queues_zone_bytes{state="used"}') + $m->look('queues_zone_bytes{sta
 # each family of the table is served, with the labels that its row declares
 
 $s->client->get('/gated');
-wait_for { $m->value('queues_backlog_free_bytes') };
+wait_for { $m->value('queues_backlog_free_bytes') && $m->{text} =~ /^queues_spool_bytes/m };
 NgxQueues::Metrics::check_format($m->scrape);
 
 my %declared = slurp("$NgxQueues::Process::top/docs/reference/metrics.md")

@@ -31,7 +31,7 @@ my ($link) = slurp("$objs/Makefile") =~ /^\t\$\(LINK\) -o \S+\.so (.*?)\n\n/ms;
 my @link = grep { !/^\\$|-lzstd|libzstd/ } split ' ', $link;
 
 for my $unit (glob "$objs/ngx_queues/*.c") {
-    next if !grep { slurp($_) =~ /NGX_QUEUES_HAVE_ZSTD|NGX_THREADS/ }
+    next if !grep { slurp($_) =~ /NGX_QUEUES_HAVE_ZSTD|NGX_THREADS|_run_thread/ }
                  slurp($unit) =~ /"(.*)"/g;
 
     my $object = basename($unit, '.c') . '.o';
@@ -65,7 +65,8 @@ is(($queue->receive(at => $packer->client, waitSeconds => 20))[0]{receiveCount},
 $packer->finish;
 
 for my $case (['queues_backlog * compress;', qr/needs libzstd.*libzstd-dev/],
-              ["queues_backlog_path $dir/files;", qr/needs threads.*--with-threads/])
+              ["queues_backlog_path $dir/files;", qr/needs threads.*--with-threads/],
+              ["queues_spool $dir/spool;", qr/"queues_spool" needs threads/])
 {
     my ($directive, $error) = @$case;
 

@@ -48,7 +48,7 @@ ngx_queues_api_metrics_spool(ngx_queues_stat_counters_t *c,
         label.value = outcomes[i];
 
         ngx_queues_api_sample(&s[NGX_QUEUES_API_SPOOL_OUTCOMES], NULL, &label, 1,
-                              c->spool[i]);
+                              (int64_t) c->spool[i]);
     }
 
     ngx_queues_spool_visit(ngx_queues_api_metrics_folder, s);

@@ -364,12 +364,13 @@ static void
 ngx_queues_spool_release_held(ngx_event_t *ev)
 {
     ngx_queues_spool_folder_t *folder = ev->data;
+    ngx_queue_t *next = ngx_queue_head(&folder->held);
 
     ngx_queues_spool_request_t  *request;
 
-    while (!ngx_queue_empty(&folder->held)) {
-        request = ngx_queue_data(ngx_queue_head(&folder->held),
-                                 ngx_queues_spool_request_t, link);
+    while (next != ngx_queue_sentinel(&folder->held)) {
+        request = ngx_queue_data(next, ngx_queues_spool_request_t, link);
+        next = ngx_queue_next(next);
 
         if (ngx_queues_spool_must_wait(request)) {
             ngx_add_timer(ev, NGX_QUEUES_SPOOL_POLL);

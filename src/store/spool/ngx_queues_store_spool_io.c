@@ -328,6 +328,10 @@ ngx_queues_spool_list(u_char *folder, ngx_queues_spool_place_e place,
         return ngx_errno == NGX_ENOENT ? 0 : ngx_errno;
     }
 
+    if (faccessat(dirfd(dir), ".", W_OK, 0) == -1) {
+        listing->unwritable = ngx_errno;
+    }
+
     for (ngx_set_errno(0); (entry = readdir(dir)); ngx_set_errno(0)) {
         name = entry->d_name;
 

@@ -40,6 +40,7 @@ typedef struct {
     ngx_uint_t                  nstuck;
     uint64_t                    newest;         /* of all sequence numbers */
     ngx_queues_spool_tally_t    tally;
+    ngx_err_t                   unwritable;     /* why the folder is, or 0 */
 } ngx_queues_spool_listing_t;
 
 

@@ -245,7 +245,8 @@ ngx_queues_replay_listed(void *data)
                                    &listing->tally);
 
     replay->progress->is_listed |= (listing->n || !listing->has_more);
-    replay->failure = replay->rejected_err;
+    replay->failure = listing->unwritable ? listing->unwritable
+                                          : replay->rejected_err;
 
     if (listing->n == 0) {
         replay->obstacle = NULL;
@@ -443,25 +444,27 @@ ngx_queues_replay_log(ngx_queues_replay_t *replay)
 }
 
 
-/* Tells all workers what to do with new requests.  next is pending, or NULL. */
+/* Tells all workers what to do with new requests. */
 
 static void
-ngx_queues_replay_steer(ngx_queues_replay_t *replay,
-    ngx_queues_replay_entry_t *next)
+ngx_queues_replay_steer(ngx_queues_replay_t *replay)
 {
     ngx_queues_spool_state_t *state = replay->state;
 
-    if (next && next->limit) {
-
-        /* it needs no lock: the last byte stays 0 */
-
-        *ngx_snprintf(state->detail, sizeof(state->detail) - 1, "%V",
-                      &next->detail) = '\0';
-    }
+    ngx_queues_replay_entry_t  *next;
 
     /* room for a few requests does not end a limit, or the spool would grow */
 
-    if (next && replay->obstacle) {
+    if (replay->obstacle) {
+        next = &replay->batch.entries[replay->batch.nfinished];
+
+        /* it needs no lock: the last byte stays 0 */
+
+        if (next->limit) {
+            *ngx_snprintf(state->detail, sizeof(state->detail) - 1, "%V",
+                          &next->detail) = '\0';
+        }
+
         state->limit = next->limit;
 
     } else if (replay->unobstructed >= NGX_QUEUES_REPLAY_BATCH) {
@@ -489,22 +492,19 @@ ngx_queues_replay_sent(void *data)
 {
     ngx_queues_replay_t *replay = data;
     ngx_uint_t n = replay->batch.nfinished;
-
-    ngx_queues_replay_entry_t  *next;
+    ngx_uint_t is_complete = (n == replay->batch.n);
 
     if (ngx_queues_replay_must_stop()) {
         return;
     }
 
-    next = n < replay->batch.n ? &replay->batch.entries[n] : NULL;
-
     replay->position += n;
-    replay->obstacle = next ? next->reason : NULL;
+    replay->obstacle = is_complete ? NULL : replay->batch.entries[n].reason;
     replay->unobstructed += n;
 
     /* packing often breaks the order, so the size follows the successes */
 
-    replay->batch_size = ngx_min(next ? n + 1 : 2 * replay->batch_size,
+    replay->batch_size = ngx_min(is_complete ? 2 * replay->batch_size : n + 1,
                                  NGX_QUEUES_REPLAY_BATCH);
     replay->backoff = n ? NGX_QUEUES_REPLAY_BACKOFF
                         : ngx_min(2 * replay->backoff, NGX_QUEUES_REPLAY_PAUSE);
@@ -519,7 +519,7 @@ ngx_queues_replay_sent(void *data)
     ngx_queues_replay_publish_age(replay);
 
     if (ngx_queues_replay_is_first(replay)) {
-        ngx_queues_replay_steer(replay, next);
+        ngx_queues_replay_steer(replay);
     }
 
     if (n) {

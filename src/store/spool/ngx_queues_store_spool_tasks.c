@@ -116,13 +116,14 @@ ngx_queues_spool_dispatch(ngx_event_t *ev)
         task->started = ngx_current_msec;
         threads->free--;
 
-        ngx_queues_files_linger(1);
-
         ngx_queue_remove(&task->link);
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): it is queued */
         ngx_queue_remove(&queue->link);
 
         if (!ngx_queue_empty(&queue->tasks)) {
             ngx_queue_insert_tail(&threads->queues, &queue->link);
         }
+
+        ngx_queues_files_linger(1);
     }
 }

@@ -30,6 +30,8 @@ subtest 'library' => sub {
                     @{ $one{functions} };
     is(delete $flags{"${_}_many"}, $flags{$_}, "flags of ${_}_many")
         for sort map { /^(.*)_many$/ } keys %flags;
+    is(delete $flags{"${_}_once"}, $flags{$_}, "flags of ${_}_once")
+        for sort map { /^(.*)_once$/ } keys %flags;
     is(delete $flags{$_}, 'no-writes', "flags of $_")
         for sort grep { /_read$/ } keys %flags;
     is_deeply(\%flags, {

@@ -165,7 +165,7 @@ both 'the limits of a send' => sub {
     {
         local $NgxQueues::Functions::limit = 1;
 
-        is(offer($queue), 'PROJECTLIMIT', "the project's memory");
+        is(offer($queue), 'PROJECTCAP', "the project's memory");
     }
 
     is(offer($queue), 'sent', 'a rejected run stays due');
