@@ -116,8 +116,10 @@ end
 -- The same for a message with a ticket, whose window counts from its arrival at nginx.
 -- It must leave the record of a message that arrived after that window.
 local function if_near_arrival(record, message)
-    if record and match(record, '(%d+)$') - message.arrived >= Limits.FIFO_WINDOW then
-        message.later_record = record
+    local time = record and tonumber(match(record, '%d+$'))
+
+    if time and time - message.arrived >= Limits.FIFO_WINDOW then
+        message.later_record = time <= Context.now() and record
         return false
     end
 

@@ -5,7 +5,6 @@ local FifoRequests = ...
 local FifoSend, Lib = require('fifo.send'), require('lib.lib')
 local Report, Admission = require('lib.report'), require('queue.admission')
 local Packing, Records = require('backlog.packing'), require('queue.records')
-local Context = require('lib.context')
 local byte, find, sub = string.byte, string.find, string.sub
 local new_list = Lib.new_list
 
@@ -59,7 +58,7 @@ local function validate(queue, send)
         messages[index].delay = delay
 
         if send.arrived then
-            messages[index].arrived = Context.arrival(send.arrived)
+            messages[index].arrived = send.arrived
         end
     end
 

@@ -80,9 +80,3 @@ function Context.now()
 
     return Context.clock
 end
-
-
--- When a request's deduplication window starts.  arrived is nil without a ticket.
-function Context.arrival(arrived)
-    return arrived and math.min(arrived, Context.now()) or Context.now()
-end

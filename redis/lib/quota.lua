@@ -219,7 +219,7 @@ function Quota.admit(root, bytes)
     if excess > 0 and (cost > ceiling or not Quota.reclaim(root, excess, cost + credit)) then
         limit.credit = 0
 
-        return Report.err(cost > ceiling and 'PROJECTCAP' or 'PROJECTLIMIT', format(
+        return Report.err(cost > limit.memory and 'PROJECTCAP' or 'PROJECTLIMIT', format(
             'The project uses about %.0f '
             .. 'bytes and the request needs %.0f more, but its memory limit is '
             .. '%.0f bytes (queues_project_limit). %s, or ask the operator to '

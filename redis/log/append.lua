@@ -219,7 +219,7 @@ function Append.append(log)
             latest = timestamp > latest and timestamp or latest
 
             if append.arrived then
-                Arrivals.record(log, append, start)
+                Arrivals.record(log, append, start, timestamp)
             end
 
             if not partition.changed then

@@ -3,10 +3,11 @@
 --
 --     "@PARTITION:OFFSET" → ms
 --
--- Only pushes with a ticket read and write these fields.
+-- The index finds only an id's last message.  If that one arrived before an earlier
+-- message with its id, it takes over that time, so that the open window remains.
 
 local Arrivals = ...
-local Context, Lib = require('lib.context'), require('lib.lib')
+local Lib = require('lib.lib')
 local Convert, Log = require('log.convert'), require('log.log')
 
 local LATE = 1000           -- ms from which an arrival is stored
@@ -18,16 +19,19 @@ end
 
 
 -- Adds an append's messages, from the offset start on, to the pending index writes.
-function Arrivals.record(log, append, start)
-    if log.p.dedup == 0 or log.c.now - append.arrived < LATE then
+function Arrivals.record(log, append, start, timestamp)
+    if log.p.dedup == 0 or math.abs(timestamp - append.arrived) < LATE then
         return
     end
 
-    local entries, arrived = log.write.index, Lib.text(append.arrived)
+    local entries, offset, later = log.write.index, start, append.later or {}
 
-    for offset = start, append.lane.next - 1 do
-        entries[entries.n + 1], entries[entries.n + 2] = field(append.lane, offset), arrived
-        entries.n = entries.n + 2
+    for position = append.flat + 1, append.flat + append.n do
+        if not (log.dup and log.dup[position]) then
+            entries[entries.n + 1] = field(append.lane, offset)
+            entries[entries.n + 2] = Lib.text(later[position] or append.arrived)
+            entries.n, offset = entries.n + 2, offset + 1
+        end
     end
 end
 
@@ -52,9 +56,20 @@ function Arrivals.within_window(log, append)
         end
     end
 
+    local arrived = append.arrived or log.c.now
+
+    append.later = {}
+
     for number, position in ipairs(positions) do
-        found[position] = math.abs(Context.arrival(append.arrived)
-                                   - (times[number] or log.moments[position])) < log.p.dedup
+        local time = times[number] or log.moments[position]
+
+        -- After the clock went back, a partition's timestamps are in the future.
+        if not times[number] and time > log.c.now then
+            time = log.c.now
+        end
+
+        found[position] = math.abs(arrived - time) < log.p.dedup
+        append.later[position] = time > arrived and time <= log.c.now and time
     end
 
     return found

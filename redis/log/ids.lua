@@ -312,16 +312,12 @@ end
 -- What was found of an append's ids was pushed before if that is not too long
 -- ago: t.dup has "offset:ms" of it.
 local function note_duplicates(t, append)
-    local by_arrival = append.arrived and Arrivals.within_window(t, append)
+    local is_recent = Arrivals.within_window(t, append)
 
     for i = append.flat + 1, append.flat + append.n do
-        local ms = t.moments[i]
-
-        if by_arrival and by_arrival[i]
-            or not by_arrival and ms and ms + t.p.dedup > t.c.now
-        then
+        if is_recent[i] then
             t.dup = t.dup or {}
-            t.dup[i] = Lib.text(t.offsets[i]) .. ':' .. Lib.text(ms)
+            t.dup[i] = Lib.text(t.offsets[i]) .. ':' .. Lib.text(t.moments[i])
         end
     end
 end

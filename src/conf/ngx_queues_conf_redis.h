@@ -128,6 +128,8 @@ typedef struct {
     ngx_str_t         library;          /* text of the function library with
                                            its "#!lua name=" line */
     ngx_str_t         library_name;     /* ngxq_<16 hex of SHA-256> */
+
+    ngx_uint_t        needs_clock;      /* right after connecting */
 } ngx_queues_conf_redis_t;
 
 

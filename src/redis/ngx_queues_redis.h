@@ -123,8 +123,11 @@ const char *ngx_queues_redis_result_text(ngx_queues_redis_result_e rc);
 /* 1 while the key's shard takes calls; with NULL, while any shard does. */
 ngx_uint_t ngx_queues_redis_ready(ngx_str_t *key);
 
-/* Seconds by which the clock of the key's shard was last seen to be ahead. */
-time_t ngx_queues_redis_clock_offset(ngx_str_t *key);
+/*
+ * Sets the seconds by which the clock of the key's shard was last seen to be
+ * ahead.  Until the shard has responded, that is 0 and the result is NGX_AGAIN.
+ */
+ngx_int_t ngx_queues_redis_clock_offset(ngx_str_t *key, time_t *offset);
 
 
 /*

@@ -35,6 +35,7 @@ struct ngx_queues_redis_shard_s {
 
     ngx_uint_t                    fenced;     /* it may have been replaced */
     time_t                        clock_offset;
+    ngx_uint_t                    has_clock;  /* TIME has had any reply */
 
     /* in checks, see ngx_queues_redis_shards_check() */
     ngx_uint_t                    unused;     /* since it last had a slot */

@@ -7,8 +7,8 @@
 #define NGX_QUEUES_REDIS_KEY_TRIES  4096
 
 
-time_t
-ngx_queues_redis_clock_offset(ngx_str_t *key)
+ngx_int_t
+ngx_queues_redis_clock_offset(ngx_str_t *key, time_t *offset)
 {
     ngx_queues_redis_shard_t  *owner;
 
@@ -16,7 +16,9 @@ ngx_queues_redis_clock_offset(ngx_str_t *key)
             ? ngx_queues_redis_map.slots[ngx_queues_redis_map_slot(key)].owner
             : NULL;
 
-    return owner ? owner->clock_offset : 0;
+    *offset = owner ? owner->clock_offset : 0;
+
+    return (owner && owner->has_clock) ? NGX_OK : NGX_AGAIN;
 }
 
 

@@ -154,7 +154,7 @@ const ngx_queues_api_family_t
         "while the directory cannot be read, or if inodes are not limited."),
 
     ngx_queues_family(SPOOL_REQUESTS, gauge, "queues_spool_requests",
-        "folder, state",
+        "folder,state",
         "Requests in a folder of `queues_spool`: `waiting` (until 10 seconds "
         "after their replay) or `rejected`. Absent until the folder has been "
         "listed."),

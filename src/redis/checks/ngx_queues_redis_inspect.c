@@ -38,6 +38,8 @@ const ngx_queues_redis_checks_t  ngx_queues_redis_checks = {
 /* the latest ticket; an inspection serves those taken before its start */
 static ngx_uint_t  ngx_queues_redis_inspect_tickets = 1;
 
+static ngx_str_t  ngx_queues_redis_time_command = ngx_string("TIME");
+
 
 static ngx_int_t
 ngx_queues_redis_inspect_open(ngx_queues_redis_shard_t *shard)
@@ -46,6 +48,24 @@ ngx_queues_redis_inspect_open(ngx_queues_redis_shard_t *shard)
                                  sizeof(ngx_queues_redis_inspect_t));
 
     return shard->inspect ? NGX_OK : NGX_ERROR;
+}
+
+
+static void
+ngx_queues_redis_inspect_clock(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_redis_link_t *l = data;
+
+    if (reply == NULL) {
+        return;
+    }
+
+    l->shard->has_clock = 1;
+
+    if (reply->type == NGX_QUEUES_REDIS_ARRAY && reply->nelts) {
+        ngx_queues_redis_risks_time(l->shard, &reply->elts[0].str);
+    }
 }
 
 
@@ -71,6 +91,15 @@ ngx_queues_redis_inspect_start(ngx_queues_redis_link_t *l)
                               l, &l->log);
 
     l->no_cleanup = 0;
+
+    /* if this fails, the first inspection reads it */
+
+    if (ngx_queues_redis_map.conf->needs_clock) {
+        inspect->started = ngx_time();
+
+        (void) ngx_queues_redis_link_query(l, &ngx_queues_redis_time_command, 1,
+                                           ngx_queues_redis_inspect_clock);
+    }
 
     ngx_add_timer(&inspect->timer, NGX_QUEUES_REDIS_INSPECT_FIRST);
 
@@ -193,8 +222,6 @@ ngx_queues_redis_inspect_run(ngx_queues_redis_link_t *l, ngx_uint_t info)
         ngx_string("errorstats"), ngx_string("keyspace")
     };
 
-    static ngx_str_t  time_args[] = { ngx_string("TIME") };
-
     inspect = l->shard->inspect;
 
     if (inspect->running) {
@@ -212,7 +239,7 @@ ngx_queues_redis_inspect_run(ngx_queues_redis_link_t *l, ngx_uint_t info)
         return;
     }
 
-    if (ngx_queues_redis_link_query(l, time_args, 1,
+    if (ngx_queues_redis_link_query(l, &ngx_queues_redis_time_command, 1,
                                     ngx_queues_redis_inspect_time)
         == NGX_OK)
     {
@@ -286,9 +313,7 @@ ngx_queues_redis_inspect_time(void *data, ngx_queues_redis_result_e rc,
     inspect->busy = (rc == NGX_QUEUES_REDIS_BUSY);
     inspect->unknown |= ngx_queues_check_bit(NGX_QUEUES_CHECK_CLOCK);
 
-    if (reply->type == NGX_QUEUES_REDIS_ARRAY && reply->nelts) {
-        ngx_queues_redis_risks_time(l->shard, &reply->elts[0].str);
-    }
+    ngx_queues_redis_inspect_clock(l, rc, reply);
 
     if (!l->auth.renewing) {
         ngx_queues_redis_finding_set(l->shard,

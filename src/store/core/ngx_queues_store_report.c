@@ -100,9 +100,11 @@ ngx_queues_store_failure(ngx_queues_store_call_t *call, ngx_str_t *text,
     result->detail.data = start;
     result->detail.len = (suffix ? suffix : last) - start;
 
+    /* the spool logs why it takes or keeps a request */
+
     if (failure->code != NGX_QUEUES_STORE_LIMIT
         && failure->code != NGX_QUEUES_STORE_BAD_SCHEDULE
-        && !call->ticket.is_replay
+        && !(call->ticket.is_replay || (call->ticket.text.len && result->outage))
         && failure->logged != ngx_time())
     {
         failure->logged = ngx_time();

@@ -207,6 +207,8 @@ ngx_queues_replay_call(ngx_queues_replay_entry_t *entry,
 {
     ngx_queues_spool_record_t *record = &entry->record;
 
+    ngx_int_t  rc;
+
     if (record->push.nitems == 0) {
         entry->declaration = ngx_queues_spool->hooks->declaration(&record->send,
                                                                   0);
@@ -221,9 +223,14 @@ ngx_queues_replay_call(ngx_queues_replay_entry_t *entry,
     entry->mismatch = NULL;
     entry->limit = NGX_QUEUES_STORE_OK;
 
-    return ngx_queues_spool_call(record, 1, predecessor,
-                                 ngx_queues_replay_called, entry)
-           == NGX_OK ? NULL : NGX_QUEUES_REPLAY_NO_MEMORY;
+    rc = ngx_queues_spool_call(record, 1, predecessor, ngx_queues_replay_called,
+                               entry);
+
+    if (rc == NGX_AGAIN) {
+        return ngx_queues_redis_result_text(NGX_QUEUES_REDIS_DOWN);
+    }
+
+    return rc == NGX_OK ? NULL : NGX_QUEUES_REPLAY_NO_MEMORY;
 }
 
 

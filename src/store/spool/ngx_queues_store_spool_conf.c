@@ -78,6 +78,7 @@ ngx_queues_spool_directive(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
     qmcf->spool = spool;
+    qmcf->redis.needs_clock = 1;
 
     spool->qmcf = qmcf;
     spool->max_size = NGX_QUEUES_SPOOL_MAX_SIZE;
@@ -210,18 +211,45 @@ ngx_queues_spool_overlaps(const char *one, const char *other)
 }
 
 
+/* realpath() for a directory that nginx may have yet to create. */
+
+static char *
+ngx_queues_spool_resolve(ngx_str_t *path, char *resolved)
+{
+    char  parent[PATH_MAX], *name;
+
+    if (realpath((char *) path->data, resolved)) {
+        return resolved;
+    }
+
+    ngx_cpystrn((u_char *) parent, path->data, sizeof(parent));
+
+    while ((name = strrchr(parent, '/'))) {
+        *name = '\0';
+
+        if (realpath(parent, resolved)) {
+            *ngx_slprintf((u_char *) resolved + ngx_strlen(resolved),
+                          (u_char *) resolved + PATH_MAX - 1, "%s",
+                          path->data + (name - parent)) = '\0';
+            return resolved;
+        }
+    }
+
+    return (char *) path->data;
+}
+
+
 /* A cache or the backlog would delete the files as strays. */
 
 static ngx_int_t
 ngx_queues_spool_keep_apart(ngx_conf_t *cf, ngx_str_t *spool, ngx_str_t *other,
     const char *owner)
 {
-    char  resolved[2][PATH_MAX];
+    char  paths[2][PATH_MAX];
 
     if (!ngx_queues_spool_overlaps((char *) spool->data, (char *) other->data)
-        && !(realpath((char *) spool->data, resolved[0])
-             && realpath((char *) other->data, resolved[1])
-             && ngx_queues_spool_overlaps(resolved[0], resolved[1])))
+        && !ngx_queues_spool_overlaps(ngx_queues_spool_resolve(spool, paths[0]),
+                                      ngx_queues_spool_resolve(other, paths[1])))
     {
         return NGX_OK;
     }

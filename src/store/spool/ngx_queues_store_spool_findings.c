@@ -10,6 +10,9 @@
 /* ms without a failed write, after which a successful one ends the finding */
 #define NGX_QUEUES_SPOOL_QUIET  1000
 
+/* ms since a batch was read, after which Redis counts as its obstacle */
+#define NGX_QUEUES_SPOOL_SLOW   1000
+
 /* of the evidence, which leaves room for the number of further folders */
 #define NGX_QUEUES_SPOOL_EVIDENCE_MAX  (NGX_QUEUES_STAT_FAULT_MAX - 32)
 
@@ -130,6 +133,13 @@ ngx_queues_spool_obstacle(ngx_queues_replay_t *replays)
 
         if (replays[i].obstacle) {
             return replays[i].obstacle;
+        }
+
+        if (replays[i].batch.calls
+            && ngx_queues_spool_elapsed(replays[i].task.started)
+               >= NGX_QUEUES_SPOOL_SLOW)
+        {
+            return "Redis does not respond";
         }
 
         if (replays[i].failure) {

@@ -254,6 +254,22 @@ ngx_queues_spool_is_recent(ngx_fd_t place, const ngx_queues_spool_file_t *file)
 }
 
 
+/*
+ * A temporary file must be old by its name and by the file system's clock.  If
+ * its writer still runs after all, that write fails.
+ */
+
+static ngx_uint_t
+ngx_queues_spool_is_stale(ngx_fd_t place, const char *name,
+    ngx_queues_spool_file_t *file, ngx_queues_spool_listing_t *listing)
+{
+    int64_t age = (int64_t) (listing->horizon - file->sequence) / 1000000;
+
+    return ngx_abs(age) > NGX_QUEUES_SPOOL_STALE
+           && !ngx_queues_spool_is_younger(place, name, NGX_QUEUES_SPOOL_STALE);
+}
+
+
 static void
 ngx_queues_spool_keep_first(ngx_queues_spool_listing_t *listing)
 {
@@ -341,12 +357,7 @@ ngx_queues_spool_list(u_char *folder, ngx_queues_spool_place_e place,
         }
 
         if (*name == '.') {
-
-            /* if its writer still runs after all, that write fails */
-
-            if (!ngx_queues_spool_is_younger(dirfd(dir), name,
-                                             NGX_QUEUES_SPOOL_STALE))
-            {
+            if (ngx_queues_spool_is_stale(dirfd(dir), name, &file, listing)) {
                 (void) unlinkat(dirfd(dir), name, 0);
             }
 

@@ -104,14 +104,22 @@ ngx_queues_spool_call(ngx_queues_spool_record_t *record, ngx_uint_t is_replay,
     void *data)
 {
     u_char                      *p, text[3 * NGX_QUEUES_SPOOL_TICKET_MAX];
+    time_t                       offset;
     int64_t                      arrived, age;
     ngx_time_t                  *now;
     ngx_queues_store_send_t      message = record->message;
     ngx_queues_store_sending_t   send = record->send;
     ngx_queues_store_log_push_t  push = record->push;
 
-    arrived = (int64_t) record->arrived
-              + (int64_t) ngx_queues_redis_clock_offset(&send.root) * 1000;
+    /* all files of a replay need the same offset, for their deduplication */
+
+    if (ngx_queues_redis_clock_offset(&send.root, &offset) != NGX_OK
+        && is_replay)
+    {
+        return NGX_AGAIN;
+    }
+
+    arrived = (int64_t) record->arrived + (int64_t) offset * 1000;
 
     p = ngx_queues_spool_ticket_print(text, &record->ticket);
     p = ngx_sprintf(p, " %L%s", ngx_max(arrived, 0), is_replay ? " r" : "");

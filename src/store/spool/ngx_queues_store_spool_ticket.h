@@ -17,7 +17,8 @@ void ngx_queues_spool_ticket_release(ngx_queues_spool_ticket_t *ticket);
 
 /*
  * Sends a record to Redis with its ticket.  It must live until done is called.
- * A replay can name a ticket that must be stored first.
+ * A replay can name a ticket that must be stored first.  It gets NGX_AGAIN until
+ * this worker has reached Redis.
  */
 ngx_int_t ngx_queues_spool_call(ngx_queues_spool_record_t *record,
     ngx_uint_t is_replay, ngx_queues_spool_ticket_t *predecessor,
