@@ -159,8 +159,8 @@ function Packing.reply(queue, send, count, words)
     local folder, files, allowed_bytes = choose_folder(packing)
 
     -- Any send can be a duplicate, which must write no file.  And only Lua computes
-    -- a standard queue's content hashes.
-    if queue.cbd and (not queue.fifo or files < UNLIMITED) then
+    -- a standard queue's content hashes.  An ordered replay is too slow without a permit.
+    if queue.cbd and (not queue.fifo or files < UNLIMITED and not send.is_replay) then
         files = 0
     end
 

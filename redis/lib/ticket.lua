@@ -43,8 +43,11 @@ local function is_stored(root, ticket)
 end
 
 
-local function record(root, ticket)
-    if call('HSET', ticket.key, ticket.slot, ticket.serial) == 1 or ticket.must_renew then
+-- A late replay's ticket must last until the second replay.
+local function record(root, request)
+    local ticket = request.ticket
+
+    if call('HSET', ticket.key, ticket.slot, ticket.serial) == 1 or request.is_replay then
         Lifetime.set(root, ticket.key, LIFETIME)
     end
 end
@@ -62,7 +65,7 @@ local function serve(run, root, requests)
         local reply = request.reply
 
         if reply and not reply.err then
-            record(root, request.ticket)
+            record(root, request)
 
         elseif not (reply or succeeded) then
             request.reply = Coalesce.error_reply(problem)
@@ -71,7 +74,7 @@ local function serve(run, root, requests)
 end
 
 
--- Wraps the handler of a coalesced function, whose requests get the field arrived.
+-- Wraps the handler of a coalesced function, whose requests get arrived and is_replay.
 -- Further replies: "KNOWN" for a request that was stored before, and the error OUTOFTURN
 -- if its predecessor is missing.
 -- Cost: two commands per request, and two more for a new slot or a replay.
@@ -99,18 +102,17 @@ function Ticket.once(run)
             if not ticket then
                 request.reply = Report.wrong('a request with a ticket')
             else
-                -- A late replay's ticket must last until the second replay.
-                ticket.must_renew = replay == 'r'
                 request.ticket, request.arrived = ticket, tonumber(arrived)
+                request.is_replay = replay == 'r'
 
                 if ticket.is_stored then
-                    record(root, ticket)    -- without a write, WAIT would not wait
+                    record(root, request)   -- without a write, WAIT would not wait
                     request.reply = 'KNOWN'
 
                 elseif predecessor ~= '' and not is_stored(root, predecessor) then
                     request.reply = Report.err('OUTOFTURN', 'an earlier request is missing')
 
-                elseif replay == 'r' then
+                elseif request.is_replay then
                     serve(run, root, { request })
                 else
                     first_attempts[#first_attempts + 1] = request

@@ -42,6 +42,8 @@ typedef struct {
     size_t                       largest;
 
     ngx_queues_pack_step_e       step;
+    ngx_queue_t                  link;       /* in plain.sequence */
+    ngx_uint_t                   is_held;    /* by an earlier send in it */
     ngx_queues_permit_t          permit;
     ngx_str_t                    words;
 
@@ -62,46 +64,27 @@ static ngx_int_t
 ngx_queues_pack_copy(ngx_queues_pack_t *pack,
     const ngx_queues_store_sending_t *send)
 {
-    ngx_pool_t *pool = pack->pool;
-
     size_t                    size;
     ngx_uint_t                i;
     ngx_queues_store_send_t  *m;
 
     pack->plain = *send;
 
-    size = send->n * sizeof(ngx_queues_store_send_t);
+    if (send->sequence) {
+        ngx_queue_insert_tail(send->sequence, &pack->link);
+    }
 
-    m = ngx_palloc(pool, 2 * size + send->n);
+    pack->packed = ngx_palloc(pack->pool, send->n * (sizeof(*m) + 1));
 
-    if (m == NULL
-        || ngx_queues_text_keep(pool, &pack->plain.root) != NGX_OK
-        || ngx_queues_text_keep(pool, &pack->plain.ref) != NGX_OK
-        || ngx_queues_text_keep(pool, &pack->plain.slot) != NGX_OK
-        || ngx_queues_text_keep(pool, &pack->plain.ticket.text) != NGX_OK
-        || ngx_queues_text_keep(pool, &pack->plain.archive) != NGX_OK)
+    if (pack->packed == NULL
+        || ngx_queues_pack_keep(pack->pool, &pack->plain) != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    ngx_memcpy(m, send->messages, size);
-
-    pack->plain.messages = m;
-    pack->packed = m + send->n;
     pack->chosen = (u_char *) (pack->packed + send->n);
 
-    for (i = 0; i < send->n; i++, m++) {
-
-        if (ngx_queues_text_keep(pool, &m->body) != NGX_OK
-            || ngx_queues_text_keep(pool, &m->attributes) != NGX_OK
-            || ngx_queues_text_keep(pool, &m->id) != NGX_OK
-            || ngx_queues_text_keep(pool, &m->token) != NGX_OK
-            || ngx_queues_text_keep(pool, &m->job_key) != NGX_OK
-            || ngx_queues_text_keep(pool, &m->group) != NGX_OK)
-        {
-            return NGX_ERROR;
-        }
-
+    for (i = 0, m = send->messages; i < send->n; i++, m++) {
         size = ngx_queues_store_plain_size(m);
 
         pack->chosen[i] = (size >= NGX_QUEUES_STORE_PACK_MIN)
@@ -117,6 +100,10 @@ ngx_queues_pack_copy(ngx_queues_pack_t *pack,
 static void
 ngx_queues_pack_free(ngx_queues_pack_t *pack)
 {
+    if (pack->plain.sequence) {
+        ngx_queue_remove(&pack->link);
+    }
+
     ngx_queues_net_buffer_release(pack->size);
     ngx_destroy_pool(pack->pool);
 }
@@ -164,6 +151,18 @@ ngx_queues_pack_send(ngx_queues_pack_t *pack, ngx_queues_pack_step_e step)
 
     static ngx_str_t  none = ngx_string("-");
 
+    pack->step = step;
+
+    if (pack->plain.sequence) {
+        if (ngx_queue_head(pack->plain.sequence) != &pack->link) {
+            pack->is_held = 1;
+            return NGX_OK;
+        }
+
+        ngx_queue_remove(&pack->link);
+        pack->plain.sequence = NULL;
+    }
+
     send = pack->plain;
     send.done = ngx_queues_pack_done;
     send.data = pack;
@@ -171,7 +170,6 @@ ngx_queues_pack_send(ngx_queues_pack_t *pack, ngx_queues_pack_step_e step)
     directory = pack->policy->disk ? ngx_queues_files_directory_id() : NULL;
     directory = directory ? directory : &none;
 
-    pack->step = step;
     rc = NGX_OK;
 
     if (step == NGX_QUEUES_PACK_ASKING) {
@@ -320,8 +318,23 @@ ngx_queues_pack_send_packed(ngx_queues_pack_t *pack, ngx_queues_file_t *files)
 static void
 ngx_queues_pack_written(void *data, ngx_queues_file_t *files, ngx_uint_t n)
 {
-    if (ngx_queues_pack_send_packed(data, files) != NGX_OK) {
-        ngx_queues_pack_fail(data);
+    ngx_queues_pack_t *pack = data;
+    ngx_queue_t *sequence = pack->plain.sequence;
+
+    if (ngx_queues_pack_send_packed(pack, files) != NGX_OK) {
+        ngx_queues_pack_fail(pack);
+    }
+
+    while (sequence && !ngx_queue_empty(sequence)) {
+        pack = ngx_queue_data(ngx_queue_head(sequence), ngx_queues_pack_t, link);
+
+        if (!pack->is_held) {
+            break;
+        }
+
+        if (ngx_queues_pack_send(pack, pack->step) != NGX_OK) {
+            ngx_queues_pack_fail(pack);
+        }
     }
 }
 
@@ -503,7 +516,9 @@ ngx_queues_pack_done(void *data, ngx_queues_store_result_t *result)
             ngx_queues_pack_count(pack, result->reply);
         }
 
-    } else if (result->code != NGX_QUEUES_STORE_OUT_OF_TURN) {
+    } else if (result->code != NGX_QUEUES_STORE_OUT_OF_TURN
+               && result->code != NGX_QUEUES_STORE_SPOOLED)
+    {
         ngx_queues_permit_forget(&pack->permit);
     }
 
@@ -533,7 +548,8 @@ ngx_queues_store_pack(const ngx_queues_store_sending_t *send)
         }
     }
 
-    policy = i < send->n ? ngx_queues_conf_backlog(&send->root) : NULL;
+    policy = (i < send->n || send->sequence)
+             ? ngx_queues_conf_backlog(&send->root) : NULL;
     if (policy == NULL) {
         return NGX_DECLINED;
     }
@@ -556,7 +572,10 @@ ngx_queues_store_pack(const ngx_queues_store_sending_t *send)
 
     ngx_queues_net_buffer_add(pack->size);
 
-    if (rc == NGX_OK) {
+    if (rc == NGX_OK && pack->largest < NGX_QUEUES_STORE_PACK_MIN) {
+        rc = ngx_queues_pack_send(pack, NGX_QUEUES_PACK_PLAIN);
+
+    } else if (rc == NGX_OK) {
         rc = ngx_queues_permit_use(send, pack->size,
                                    ngx_queues_pack_threshold(pack), &pack->permit)
              ? ngx_queues_pack_messages(pack)

@@ -22,6 +22,10 @@ uint64_t ngx_queues_pack_group(const ngx_str_t *attributes);
 /* Whether a message is due too late to be written to a file. */
 ngx_uint_t ngx_queues_pack_is_distant(const ngx_queues_store_delay_t *delay);
 
+/* Replaces a send's messages and strings with copies in the pool. */
+ngx_int_t ngx_queues_pack_keep(ngx_pool_t *pool,
+    ngx_queues_store_sending_t *send);
+
 #pragma GCC visibility pop
 
 

@@ -78,3 +78,41 @@ ngx_queues_pack_is_distant(const ngx_queues_store_delay_t *delay)
 
     return seconds > NGX_QUEUES_STORE_FILE_DELAY_MAX;
 }
+
+
+ngx_int_t
+ngx_queues_pack_keep(ngx_pool_t *pool, ngx_queues_store_sending_t *send)
+{
+    ngx_uint_t                i;
+    ngx_queues_store_send_t  *m;
+
+    m = ngx_palloc(pool, send->n * sizeof(*m));
+
+    if (m == NULL
+        || ngx_queues_text_keep(pool, &send->root) != NGX_OK
+        || ngx_queues_text_keep(pool, &send->ref) != NGX_OK
+        || ngx_queues_text_keep(pool, &send->slot) != NGX_OK
+        || ngx_queues_text_keep(pool, &send->ticket.text) != NGX_OK
+        || ngx_queues_text_keep(pool, &send->archive) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    ngx_memcpy(m, send->messages, send->n * sizeof(*m));
+    send->messages = m;
+
+    for (i = 0; i < send->n; i++, m++) {
+
+        if (ngx_queues_text_keep(pool, &m->body) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->attributes) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->id) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->token) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->job_key) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->group) != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+    }
+
+    return NGX_OK;
+}

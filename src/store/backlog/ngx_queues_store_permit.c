@@ -42,6 +42,12 @@ ngx_queues_permit_may_be_duplicate(const ngx_queues_store_sending_t *send)
     ngx_uint_t                i;
     ngx_queues_store_send_t  *m;
 
+    /* if each of them asked, they would write their files one at a time */
+
+    if (send->sequence) {
+        return 0;
+    }
+
     for (i = 0; i < send->n; i++) {
         m = &send->messages[i];
 
@@ -87,7 +93,8 @@ ngx_queues_permit_use(const ngx_queues_store_sending_t *send, size_t size,
 
     /* a send that the queue's kind may reject must ask, and so writes no file */
 
-    permit->key ^= send->fifo | send->needs_fair << 1;
+    permit->key ^= send->fifo | send->needs_fair << 1
+                   | send->ticket.is_replay << 2;
 
     slot = ngx_queues_permit_slot(permit);
 

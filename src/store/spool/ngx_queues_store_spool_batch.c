@@ -79,6 +79,12 @@ ngx_queues_replay_batch_read(ngx_queues_replay_batch_t *batch, u_char *folder,
 
         bytes += entry->file.size;
         err = ngx_queues_replay_read_entry(fd, entry);
+
+        /* Redis usually knows a kept request, which then needs no packing */
+
+        if (entry->record.send.fifo && place == NGX_QUEUES_SPOOL_NEW) {
+            entry->record.send.sequence = &batch->sequence;
+        }
     }
 
     ngx_queues_files_close(fd);

@@ -42,6 +42,7 @@ struct ngx_queues_replay_batch_s {
     ngx_uint_t                       n;
     ngx_uint_t                       nfinished; /* before the first pending */
 
+    ngx_queue_t                      sequence;  /* of its FIFO sends */
     ngx_uint_t                       calls;
     void                           (*done)(void *data);
     void                            *data;

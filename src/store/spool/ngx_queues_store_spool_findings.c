@@ -79,16 +79,19 @@ ngx_queues_spool_add_evidence(ngx_queues_spool_evidence_t *evidence,
 
 static void
 ngx_queues_spool_conclude(ngx_queues_stat_fault_e fault,
-    ngx_queues_spool_evidence_t *evidence)
+    ngx_queues_spool_evidence_t *evidence, ngx_uint_t may_end)
 {
-    if (evidence->len == 0) {
-        ngx_queues_fault_clear(fault, 0);
-        return;
-    }
+    if (evidence->len) {
+        ngx_queues_fault_raise(fault, 0,
+                               evidence->omitted ? "%*s, and %ui more" : "%*s",
+                               evidence->len, evidence->text, evidence->omitted);
 
-    ngx_queues_fault_raise(fault, 0,
-                           evidence->omitted ? "%*s, and %ui more" : "%*s",
-                           evidence->len, evidence->text, evidence->omitted);
+    } else if (may_end) {
+        ngx_queues_fault_clear(fault, 0);
+
+    } else if (ngx_queues_fault_lasts(fault)) {
+        ngx_queues_fault(fault)->seen = ngx_current_msec;
+    }
 }
 
 
@@ -152,7 +155,8 @@ ngx_queues_spool_obstacle(ngx_queues_replay_t *replays)
 
 
 void
-ngx_queues_spool_report(ngx_err_t err, ngx_queues_replay_t *replays)
+ngx_queues_spool_report(ngx_err_t err, ngx_queues_replay_t *replays,
+    ngx_uint_t has_responded)
 {
     ngx_str_t *path = &ngx_queues_spool->path;
 
@@ -208,7 +212,10 @@ ngx_queues_spool_report(ngx_err_t err, ngx_queues_replay_t *replays)
         }
     }
 
-    ngx_queues_spool_conclude(NGX_QUEUES_STAT_FAULT_SPOOL_DISK, &failing);
-    ngx_queues_spool_conclude(NGX_QUEUES_STAT_FAULT_SPOOL_REJECTED, &rejected);
-    ngx_queues_spool_conclude(NGX_QUEUES_STAT_FAULT_SPOOL_WAITING, &waiting);
+    ngx_queues_spool_conclude(NGX_QUEUES_STAT_FAULT_SPOOL_DISK, &failing,
+                              has_responded);
+    ngx_queues_spool_conclude(NGX_QUEUES_STAT_FAULT_SPOOL_REJECTED, &rejected,
+                              has_responded);
+    ngx_queues_spool_conclude(NGX_QUEUES_STAT_FAULT_SPOOL_WAITING, &waiting,
+                              has_responded);
 }

@@ -64,7 +64,7 @@ ngx_queues_spool_name_parse(const char *name, ngx_queues_spool_file_t *file)
     file->size = (uint32_t) parts[2];
     file->messages = (uint32_t) parts[3];
 
-    return NGX_OK;
+    return file->sequence > NGX_QUEUES_SPOOL_SEQUENCE_MAX ? NGX_DECLINED : NGX_OK;
 }
 
 

@@ -26,6 +26,9 @@
 #define NGX_QUEUES_SPOOL_HEADER    44
 #define NGX_QUEUES_SPOOL_FILE_MAX  (8 * 1024 * 1024)
 
+/* so that later ones do not wrap around */
+#define NGX_QUEUES_SPOOL_SEQUENCE_MAX  ((uint64_t) INT64_MAX)
+
 
 typedef struct {
     uint64_t                      sequence;     /* about us since 1970 */

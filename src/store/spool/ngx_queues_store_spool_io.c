@@ -144,6 +144,12 @@ ngx_queues_spool_publish(ngx_fd_t folder, ngx_queues_spool_write_t *write,
 
     name = ngx_queues_spool_name_print(temp + 1, &write->file);
 
+    /* after a stray file with the highest name, no listing would see this one */
+
+    if (write->file.sequence > NGX_QUEUES_SPOOL_SEQUENCE_MAX) {
+        return EOVERFLOW;
+    }
+
     if (ngx_queues_files_create(folder, temp, content) != NGX_OK) {
         return ngx_errno;
     }

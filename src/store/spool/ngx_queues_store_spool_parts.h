@@ -19,8 +19,12 @@ ngx_int_t ngx_queues_spool_survey_init(void);
 void ngx_queues_spool_report_write(ngx_queues_spool_folder_t *folder,
     ngx_err_t err);
 
-/* Renews or ends the findings, by the directory's error and the replays. */
-void ngx_queues_spool_report(ngx_err_t err, ngx_queues_replay_t *replays);
+/*
+ * Renews or ends the findings, by the directory's error and the replays.  Until
+ * the worker has seen the disk respond, it keeps those of its predecessor.
+ */
+void ngx_queues_spool_report(ngx_err_t err, ngx_queues_replay_t *replays,
+    ngx_uint_t has_responded);
 
 #pragma GCC visibility pop
 

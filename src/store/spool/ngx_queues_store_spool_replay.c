@@ -254,8 +254,11 @@ ngx_queues_replay_listed(void *data)
 
     count = listing->tally.files;
 
-    replay->is_behind = replay->last_count && count >= replay->last_count;
-    replay->last_count = count;
+    /* once it is behind, a small gain would soon be lost again */
+
+    replay->is_behind = replay->fewest
+                        && count * (replay->is_behind ? 2 : 1) >= replay->fewest;
+    replay->fewest = replay->is_behind ? replay->fewest : count;
     replay->list_at = ngx_current_msec + NGX_QUEUES_REPLAY_RELIST
                       + (count + replay->rejected.tally.files)
                         / NGX_QUEUES_REPLAY_FILES_PER_MS;
@@ -502,7 +505,7 @@ ngx_queues_replay_sent(void *data)
     replay->obstacle = is_complete ? NULL : replay->batch.entries[n].reason;
     replay->unobstructed += n;
 
-    /* packing often breaks the order, so the size follows the successes */
+    /* a request to pack ends a batch, so the size follows the successes */
 
     replay->batch_size = ngx_min(is_complete ? 2 * replay->batch_size : n + 1,
                                  NGX_QUEUES_REPLAY_BATCH);
@@ -511,7 +514,7 @@ ngx_queues_replay_sent(void *data)
 
     if (replay->obstacle) {
         replay->unobstructed = 0;
-        replay->last_count = 0;
+        replay->fewest = 0;
         replay->is_behind = 0;
     }
 
@@ -580,6 +583,7 @@ ngx_queues_replay_start(ngx_queues_replay_t *replay,
     replay->batch_size = 1;
     replay->backoff = NGX_QUEUES_REPLAY_BACKOFF;
 
+    ngx_queue_init(&replay->batch.sequence);
     ngx_queues_net_event_init(&replay->timer, ngx_queues_replay_step, replay,
                               ngx_cycle->log);
 

@@ -49,8 +49,8 @@ struct ngx_queues_replay_s {
     ngx_msec_t                    backoff;
     ngx_uint_t                    unobstructed; /* files since an obstacle */
 
-    /* the files of the last listing; 0 if there has been an obstacle since */
-    int64_t                       last_count;
+    /* the files when it was last not behind; 0 after an obstacle */
+    int64_t                       fewest;
     ngx_uint_t                    is_behind;    /* their number is not falling */
 
     const char                   *logged;       /* the last obstacle in the log */

@@ -31,6 +31,7 @@ typedef struct {
     ngx_queues_replay_t         *replays;
     ngx_err_t                    failure;       /* of the last survey */
     ngx_uint_t                   is_busy;
+    ngx_uint_t                   has_returned;
 
     /* the thread uses these while the survey is busy */
     ngx_queues_spool_task_t      task;
@@ -169,6 +170,7 @@ ngx_queues_spool_surveyed(void *data)
     }
 
     survey->is_busy = 0;
+    survey->has_returned = 1;
     survey->failure = survey->err;
 
     /* FOLDER and .FOLDER have one name */
@@ -194,13 +196,9 @@ ngx_queues_spool_survey_tick(ngx_event_t *ev)
 
     ngx_add_timer(ev, NGX_QUEUES_SPOOL_SURVEY_INTERVAL);
 
-    /* before its first survey, a worker would end its predecessor's findings */
-
-    if (survey->task.work) {
-        ngx_queues_spool_report(ngx_queues_spool_task_hangs(&survey->task)
-                                ? NGX_QUEUES_SPOOL_TIMED_OUT : survey->failure,
-                                survey->replays);
-    }
+    ngx_queues_spool_report(ngx_queues_spool_task_hangs(&survey->task)
+                            ? NGX_QUEUES_SPOOL_TIMED_OUT : survey->failure,
+                            survey->replays, survey->has_returned);
 
     if (!survey->is_busy) {
         survey->is_busy = 1;
