@@ -121,6 +121,8 @@ subtest 'a large request waits in the middle of a batch' => sub {
     }
 };
 
+my ($known_file, $known_content);
+
 subtest 'the second replay' => sub {
     $spool->emptied($_) for @FOLDERS;
     $disk->hold(read => '.acme.shop*');
@@ -129,6 +131,9 @@ subtest 'the second replay' => sub {
     all_have(1 .. 20);
     is(post_each($spool, \@FOLDERS, 'direct'), 'stored', 'kept files hold up no request');
     is(scalar $spool->kept($_), 20, "'$_': an empty Redis has taken them") for @FOLDERS;
+
+    ($known_file) = $spool->kept('inbox');
+    $known_content = slurp($known_file);
 
     # It returns with the data from before the outage.
 
@@ -145,6 +150,8 @@ subtest 'the second replay' => sub {
 
 subtest 'a file is kept for 10 seconds' => sub {
     outage(1);
+    $spool->quit;
+    spurt($known_file =~ s{/[.](?=acme)}{/}r, $known_content);
     utime 1, 1, map { $spool->unsent($_) } @FOLDERS;
 
     # This one looks as if Redis had lost it after its first replay.
@@ -154,9 +161,10 @@ subtest 'a file is kept for 10 seconds' => sub {
     my $start = time;
 
     $redis->start;
+    $spool->start;
     $spool->replayed($_) for @FOLDERS;
-    wait_for { grep { !$spool->kept($_) } @FOLDERS } 60;
-    cmp_ok(time - $start, '>=', 9, 'after it was stored or restored');
+    wait_for { (map { $spool->kept($_) } @FOLDERS) <= @FOLDERS } 60;
+    cmp_ok(time - $start, '>=', 9, 'after it was stored, restored or found to be known');
     ok(wait_for(sub { !grep { $spool->kept($_) } @FOLDERS }), 'and then deleted');
     all_have(1);
 };

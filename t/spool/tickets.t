@@ -6,15 +6,13 @@
 use strict;
 use warnings;
 
-use List::Util 'min';
 use Test::More;
 
-use NgxQueues::Calls;
 use NgxQueues::Clock;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Shards 'documented_acl';
 use NgxQueues::Spool;
-use NgxQueues::SpoolRequests qw/request_for post_each consume tickets/;
+use NgxQueues::SpoolRequests qw/request_for post_each consume tickets commands_per_request/;
 use NgxQueues::Wait;
 
 my $DAY = 86_400;
@@ -56,27 +54,15 @@ sub post_concurrently {
     return $client->wait_all([map { $client->start(POST => request_for($_, $body)) } @folders], 60);
 }
 
-# Some requests also do periodic work, so this takes the cheapest.
-
-sub commands_per_request {
-    my ($folder) = @_;
-
-    my $calls = NgxQueues::Calls->new($redis);
-
-    post_each($spool, [$folder], 1 .. 8);
-    consume($spool, $folder);
-
-    return min map { $_->{commands} } grep { $_->{name} =~ /^(?:send|log_push)/ } $calls->seen;
-}
-
 subtest 'the cost' => sub {
     restart_with($http =~ s/^queues_spool .*//mr);
 
-    my %without = map { $_ => commands_per_request($_) } @FOLDERS;
+    my %without = map { $_ => commands_per_request($spool, $_) } @FOLDERS;
 
     is(scalar tickets($redis), 0, 'without the directive, there are no tickets');
     restart_with($http);
-    is(commands_per_request($_), $without{$_} + 2, "'$_': two more commands") for @FOLDERS;
+    is(commands_per_request($spool, $_), $without{$_} + 2, "'$_': two more commands")
+        for @FOLDERS;
     is(scalar tickets($redis), 1, 'consecutive requests share a slot');
 
     for my $folder (@FOLDERS) {
@@ -87,11 +73,11 @@ subtest 'the cost' => sub {
     cmp_ok(scalar tickets($redis), '<=', 20, 'the concurrency limits the slots');
 };
 
-# The 140 requests need more than one hash of tickets.
+# The 160 requests need more than one hash of tickets.
 
 subtest 'a slot whose ticket is in a file' => sub {
     $redis->shutdown;
-    is(post_each($spool, \@FOLDERS, 1 .. 35), 'spooled', 'an outage');
+    is(post_each($spool, \@FOLDERS, 1 .. 40), 'spooled', 'an outage');
 
     # A replay may already have read the first file.
 
@@ -102,11 +88,11 @@ subtest 'a slot whose ticket is in a file' => sub {
 
     $redis->start;
     $spool->replayed($_) for @FOLDERS;
-    is(post_each($spool, \@FOLDERS, 36, 37), 'stored', 'traffic passes rejected files');
+    is(post_each($spool, \@FOLDERS, 41, 42), 'stored', 'traffic passes rejected files');
 
     rename $_, s{rejected/}{}r or die "$_: $!\n" for map { $spool->rejected($_) } @FOLDERS;
     $spool->emptied($_) for @FOLDERS;
-    is(consume($spool, $_), join(' ', 1, 4 .. 37, 2, 3), "'$_': they are stored when moved up")
+    is(consume($spool, $_), join(' ', 1, 4 .. 42, 2, 3), "'$_': they are stored when moved up")
         for @FOLDERS;
 };
 

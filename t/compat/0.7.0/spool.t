@@ -5,16 +5,14 @@
 use strict;
 use warnings;
 
-use List::Util 'min';
 use Test::More;
 
-use NgxQueues::Calls;
 use NgxQueues::Clock;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Queen;
 use NgxQueues::Release qw/release_acl release_module/;
 use NgxQueues::Spool;
-use NgxQueues::SpoolRequests qw/request_for post_each consume tickets/;
+use NgxQueues::SpoolRequests qw/request_for post_each consume tickets commands_per_request/;
 use NgxQueues::Wait;
 
 NgxQueues::Release::use_release('0.7.0');
@@ -53,17 +51,6 @@ sub post_with_id {
     my ($node, $body) = @_;
 
     return join ' ', map { $node->post(request_for($_, $body, $body)) } @FOLDERS;
-}
-
-sub commands_per_request {
-    my ($node, $folder) = @_;
-
-    my $calls = NgxQueues::Calls->new($redis);
-
-    $node->post(request_for($folder, $_, $node->port . $_)) for 1 .. 8;
-    consume($node, $folder);
-
-    return min map { $_->{commands} } grep { $_->{name} =~ /^(?:send|log_push)/ } $calls->seen;
 }
 
 restart($old, $without_spool, release_module());

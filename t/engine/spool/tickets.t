@@ -65,6 +65,25 @@ for_each_function 'a reused slot' => sub {
     is($r->call('HLEN', $target->key), 1, 'they share a field');
 };
 
+sub commands {
+    my ($code) = @_;
+
+    $r->call(qw/CONFIG RESETSTAT/);
+    $code->();
+
+    return ($r->call(qw/INFO stats/) =~ /total_commands_processed:(\d+)/)[0];
+}
+
+for_each_function 'the cost' => sub {
+    my ($target, @request) = @_;
+
+    $_->{slot} = 0 for @request;
+    $target->run($_) for @request[0, 1];
+
+    is(commands(sub { $target->run($request[2]) }),
+       commands(sub { $target->run_without_ticket($request[3]) }) + 2, 'two more commands');
+};
+
 for_each_function 'predecessors' => sub {
     my ($target, @request) = @_;
 

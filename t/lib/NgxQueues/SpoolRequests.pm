@@ -11,11 +11,11 @@ use strict;
 use warnings;
 
 use Exporter 'import';
-use List::Util 'uniq';
+use List::Util qw/min uniq/;
 
 use NgxQueues::Queen;
 
-our @EXPORT_OK = qw/request_for post_each consume tickets/;
+our @EXPORT_OK = qw/request_for post_each consume tickets commands_per_request/;
 
 sub request_for {
     my ($folder, $body, $id) = @_;
@@ -56,6 +56,33 @@ sub tickets {
     my @serials = map { @{ $redis->command('HVALS', $_) } } @{ $redis->command(qw/KEYS *:tk:*/) };
 
     return @serials;
+}
+
+# The Redis commands of the cheapest of several requests, because some do periodic work.
+# TIME does not count: the check of the memory reserve skips it in a burst.
+
+sub commands_per_request {
+    my ($spool, $folder) = @_;
+
+    my $monitor = $spool->redis->client;
+    my ($is_send, @counts);
+
+    $monitor->call('MONITOR');
+    $spool->post(request_for($folder, $_, $spool->pid . "-$_")) for 1 .. 8;
+    $spool->redis->command(qw/PING end/);
+
+    while ((my $line = $monitor->get) !~ /"PING" "end"\z/) {
+        if ($line =~ /\A\S+ \[\d+ lua\]/) {
+            $counts[-1]++ if $is_send && $line !~ /"TIME"\z/;
+        } else {
+            $is_send = $line =~ /"FCALL" "ngxq_[0-9a-f]+_(?:send|log_push)/;
+            push @counts, 0 if $is_send;
+        }
+    }
+
+    consume($spool, $folder);
+
+    return min(@counts) || die "no request has reached Redis\n";
 }
 
 1;
