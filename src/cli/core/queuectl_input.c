@@ -232,6 +232,10 @@ queuectl_input_stored(queuectl_t *q, const queuectl_sending_t *s,
         } else if (!q->json && shown) {
             s->print(item);
         }
+
+        if (s->notice) {
+            s->notice(q, item);
+        }
     }
 
     return QUEUECTL_OK;

@@ -48,6 +48,10 @@ typedef struct {
 
     long long         (*window)(queuectl_t *q);
 
+    /* reports an unusual outcome of one of these; or NULL */
+
+    void              (*notice)(queuectl_t *q, queuectl_span_t item);
+
     /* prints one stored message for people */
 
     void              (*print)(queuectl_span_t item);

@@ -25,6 +25,7 @@ static queuectl_exit_e queuectl_logs_push_id(queuectl_t *q,
     queuectl_span_t message, long long line, queuectl_buf_t *object);
 static void queuectl_logs_push_uuid(queuectl_buf_t *id);
 static int queuectl_logs_push_duplicate(queuectl_span_t item);
+static void queuectl_logs_push_notice(queuectl_t *q, queuectl_span_t item);
 static void queuectl_logs_push_print(queuectl_span_t item);
 
 
@@ -78,6 +79,7 @@ queuectl_logs_push(queuectl_t *q)
         .json = 1,
         .object = queuectl_logs_push_object,
         .duplicate = queuectl_logs_push_duplicate,
+        .notice = queuectl_logs_push_notice,
         .print = queuectl_logs_push_print
     };
 
@@ -276,6 +278,19 @@ static int
 queuectl_logs_push_duplicate(queuectl_span_t item)
 {
     return queuectl_json_member_is(item, "status", "duplicate");
+}
+
+
+static void
+queuectl_logs_push_notice(queuectl_t *q, queuectl_span_t item)
+{
+    static int  is_reported;
+
+    if (!is_reported && queuectl_json_member_is(item, "status", "buffered")) {
+        is_reported = 1;
+        queuectl_note(q, "messages wait in the node's spool until Redis takes "
+                         "them; see queuectl doctor");
+    }
 }
 
 
