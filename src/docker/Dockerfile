@@ -25,7 +25,7 @@ RUN apt-get update \
        nginx ca-certificates curl /tmp/*.deb \
     && rm -rf /tmp/*.deb /var/lib/apt/lists/* \
     && install -d -o www-data -g www-data -m 700 /var/lib/ngx_queues \
-       /var/lib/nginx/queues
+       /var/lib/nginx/queues /var/lib/nginx/spool
 
 COPY --chmod=644 src/docker/nginx.conf /etc/nginx/nginx.conf
 COPY --chmod=755 src/docker/entrypoint /usr/local/bin/queues-entrypoint

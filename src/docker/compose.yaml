@@ -26,12 +26,14 @@ services:
       QUEUES_SQS_FALLBACK_FILE: /var/lib/ngx_queues/sqs_credentials
       QUEUES_KEY_FILE: /var/lib/ngx_queues/key     # for queuectl
       QUEUES_BACKLOG: ${QUEUES_BACKLOG:-}          # "* disk" keeps long backlogs in files
+      QUEUES_SPOOL: ${QUEUES_SPOOL:-}              # /var/lib/nginx/spool enables the spool
     ports:
       - 127.0.0.1:${PORT:-8080}:8080
       - 127.0.0.1:${SQS_PORT:-9324}:9324
     volumes:
       - secrets:/var/lib/ngx_queues:ro
       - backlog:/var/lib/nginx/queues
+      - spool:/var/lib/nginx/spool
       - ./conf.d:/etc/nginx/conf.d
     read_only: true
     tmpfs: /tmp
@@ -75,3 +77,4 @@ volumes:
   secrets:
   messages:
   backlog:
+  spool:

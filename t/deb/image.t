@@ -7,6 +7,7 @@
 use strict;
 use warnings;
 
+use File::Temp 'tempdir';
 use Test::More;
 
 use NgxQueues::Client;
@@ -17,6 +18,7 @@ use NgxQueues::Process qw/gone stop spurt slurp/;
 use NgxQueues::Wait;
 
 local $ENV{QUEUES_BACKLOG} = '* disk after=0';
+local $ENV{QUEUES_SPOOL} = '/var/lib/nginx/spool min_free=0';
 
 my %services = compose_services();
 my $container = NgxQueues::Image->new('ngx_queues');
@@ -83,14 +85,23 @@ refused({ %valid, QUEUES_BACKLOG => '* disk' }, qr/mount a volume/,
         'with a backlog on disk but no volume');
 refused({ %valid, QUEUES_BACKLOG => 'disk' }, qr/QUEUES_BACKLOG must be/,
         'with a backlog mode but no pattern');
+refused({ %valid, QUEUES_SPOOL => '/var/lib/nginx/spool' }, qr/QUEUES_SPOOL .* mount a volume/,
+        'with a spool but no volume');
+refused({ %valid, QUEUES_SPOOL => 'on' }, qr/QUEUES_SPOOL must be/, 'with a spool but no directory');
 refused({ %valid, QUEUES_REDIS_MODE => 'standalone"; queues_push "off' },
         qr/unknown parameter "standa\.\.\." in "queues_redis_mode"/,
         'with a directive in a value');
 
+my $in_memory = tempdir(DIR => '/dev/shm', CLEANUP => 1);
+
+chown 33, 33, $in_memory;
 mkdir "$dir/private", 0700;
 like((result($container->run({ environment => \%valid,
           volumes => [{ source => 'private', target => '/etc/nginx/conf.d' }] })))[1],
      qr/warning: user 33 cannot read .*conf\.d/, 'an unreadable conf.d is reported');
+like((result($container->run({ environment => { %valid, QUEUES_SPOOL => '/mnt' },
+          volumes => [{ source => $_->[0], target => '/mnt' }] })))[1], $_->[1], "so is a spool in $_->[0]")
+    for ['private', qr/user 33 cannot write/], [$in_memory, qr/is on a tmpfs/];
 like((result($container->run({ %{ $services{setup} }, command => ['replace-keys'] })))[1],
      qr/run setup first/, 'replace-keys needs existing keys');
 
@@ -170,6 +181,15 @@ unlike($log, qr/\Q$key\E|\[(?:warn|error|crit|alert|emerg)\]/,
 
 stop($redis->{pid}, 'TERM', 30);
 
+$broker = $container->run($services{queues});
+wait_for { slurp($broker->{out}) =~ /start worker process \d/ } 60;
+like(client()->post('/api/v1/push', { items => [{ queue => 'log', payload => 'spooled' }] })->{body},
+     qr/"buffered"/, 'without Redis, a push goes to the spool');
+$container->signal_stop;
+result($broker);
+like((result($container->run({ %{ $services{queues} }, environment => \%valid })))[1],
+     qr/warning: .* set QUEUES_SPOOL/, 'a start without the variable reports its file');
+
 is(setup_key(), undef, 'a later start does not print the key');
 is(slurp("$dir/secrets/key"), "$key\n", 'which survives a restart');
 
@@ -180,14 +200,17 @@ $container = NgxQueues::Image->new('ngx_queues', hosts => ['redis']);
 $redis = start_redis('--requirepass', my $password = 'a "quoted" password');
 $broker = $container->start_broker({ user => 'root', environment => {
     QUEUES_BACKLOG         => "acme/shop compress\r\n",
+    QUEUES_SPOOL           => "/var/lib/nginx/spool\r\n",
     QUEUES_REDIS           => "redis://redis:6379\r\n",
     QUEUES_WORKERS         => "1\n",
     QUEUES_REDIS_PASSWORD  => $password,
     QUEUES_SECRET          => slurp("$dir/secrets/secret"),
     QUEUES_API_KEYS        => slurp("$dir/secrets/keys"),
     QUEUES_SQS_CREDENTIALS => 'TEST ' . 'x' x 40 . ' test * *',
-}, volumes => [grep { $_->{source} eq 'backlog' } @{ $services{queues}{volumes} }] });
+}, volumes => [grep { $_->{source} =~ /^(?:backlog|spool)$/ } @{ $services{queues}{volumes} }] });
 
+ok(wait_for(sub { client()->get('/api/v1/pop/queue/log')->{body} =~ /"spooled"/ }, 60),
+   'a new container replays the spool');
 is(client()->post("$queues/long/messages/receive", {})->{json}{messages}[0]{body},
    $packed, 'the message in the volume survives too');
 

@@ -88,6 +88,7 @@ sub create_volumes {
 
     output('cp', '-a', "$self->{root}/var/lib/ngx_queues", "$dir/secrets");
     output('cp', '-a', "$self->{root}/var/lib/nginx/queues", "$dir/backlog");
+    output('cp', '-a', "$self->{root}/var/lib/nginx/spool", "$dir/spool");
     mkdir "$dir/$_" for qw/messages conf.d/;
     chmod 0755, "$dir/conf.d";
 
