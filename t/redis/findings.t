@@ -303,7 +303,7 @@ subtest 'the alert rules agree with the table' => sub {
 
     is_deeply([ sort split /\|/, $excluded ],
               [ sort qw/disk_error eviction data_loss declaration_failing
-                        backlog_path backlog_unshared/,
+                        backlog_path backlog_unshared spool_waiting/,
                      (map { split /\|/ } @with_own_rule),
                      grep { $level{$_} eq 'note' } keys %level ],
               'notes do not alert');

@@ -192,6 +192,16 @@ groups:
           summary: "{{ $labels.instance }} found a message whose content is missing or damaged"
           description: "Search the nginx error log for 'body_lost', and restore the files from a backup. See docs/operate/backlog.md#a-missing-or-damaged-file."
 
+      - alert: QueuesSpoolFailing
+        expr: >
+          queues_redis_risk{check=~"spool_failing|spool_rejected"} == 1
+          or queues_spool_oldest_age_seconds >= 300
+        labels:
+          severity: critical
+        annotations:
+          summary: "The spool of {{ $labels.instance }} {{ with $labels.check }}fails the check {{ . }}{{ else }}has held requests for {{ $labels.folder }} for {{ $value | humanizeDuration }}{{ end }}"
+          description: "Keep this node and its disk. Run 'queuectl doctor' against it for the cause. See docs/operate/spool.md#see-what-waits."
+
       - alert: QueuesScheduleFailing
         expr: increase(queues_schedule_runs_total{outcome=~"failed|missed"}[15m]) > 0
         labels:
@@ -230,7 +240,7 @@ groups:
 
       # Every other check, except the notes and those with a rule of their own.
       - alert: QueuesRedisRisk
-        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|redis_full|project_full|data_loss|declaration_failing|backlog_path|backlog_unshared|backlog_foreign|backlog_loss|backlog_full|backlog_forgotten|disk_error|eviction|queue_full|config_mismatch|shared_cache|partial_wait|min_replicas|low_quorum"} == 1
+        expr: queues_redis_risk{check!~"sends_paused|missing_commands|writes_rejected|redis_full|project_full|data_loss|declaration_failing|backlog_path|backlog_unshared|backlog_foreign|backlog_loss|backlog_full|backlog_forgotten|spool_failing|spool_rejected|spool_waiting|disk_error|eviction|queue_full|config_mismatch|shared_cache|partial_wait|min_replicas|low_quorum"} == 1
         for: 2m
         labels:
           severity: warning

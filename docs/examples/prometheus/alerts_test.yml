@@ -511,6 +511,43 @@ tests:
               summary: "The backlog directory of a will run out of inodes within 6 hours"
               description: "Each message on disk takes one inode. Drain the queues or grow the file system, or new messages will fill Redis. See docs/operate/backlog.md#a-full-disk."
 
+  - name: the spool alerts after five minutes without Redis, or for an error
+    interval: 1m
+    input_series:
+      - series: queues_redis_up{instance="a"}
+        values: 0x10
+      - series: queues_redis_risk{instance="a", check="spool_waiting"}
+        values: 1x10
+      - series: queues_spool_oldest_age_seconds{instance="a", folder="o.p.inbox"}
+        values: 0+60x5 0x4
+      - series: queues_redis_risk{instance="b", check="spool_failing"}
+        values: 0x5 1x4
+      - series: queues_redis_risk{instance="b", check="spool_rejected"}
+        values: 0x5 1x4
+    alert_rule_test:
+      - alertname: QueuesSpoolFailing
+        eval_time: 4m
+      - alertname: QueuesSpoolFailing
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a, folder: o.p.inbox }
+            exp_annotations:
+              summary: The spool of a has held requests for o.p.inbox for 5m 0s
+              description: "Keep this node and its disk. Run 'queuectl doctor' against it for the cause. See docs/operate/spool.md#see-what-waits."
+      - alertname: QueuesSpoolFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: b, check: spool_failing }
+            exp_annotations:
+              summary: The spool of b fails the check spool_failing
+              description: "Keep this node and its disk. Run 'queuectl doctor' against it for the cause. See docs/operate/spool.md#see-what-waits."
+          - exp_labels: { severity: critical, instance: b, check: spool_rejected }
+            exp_annotations:
+              summary: The spool of b fails the check spool_rejected
+              description: "Keep this node and its disk. Run 'queuectl doctor' against it for the cause. See docs/operate/spool.md#see-what-waits."
+      - alertname: QueuesRedisRisk
+        eval_time: 10m
+
   - name: an error alerts once for all nodes, unless it is brief
     interval: 1m
     input_series:
