@@ -75,8 +75,14 @@ sub edit_prometheus {
     return sh("cat >$file <<'END'\n${text}END");
 }
 
+sub stop_application {
+    return sh('nginx -c /etc/application.conf -s stop; while [ -e /run/application.pid ]; do sleep 0.1; done');
+}
+
 sub send_webhooks {
-    return like(sh(step(qr/^webhook\(\)/)), qr/"messageId".* 200\n.*matches no secret.* 401\n\z/s,
+    my ($field) = @_;
+
+    return like(sh(step(qr/^webhook\(\)/)), qr/"$field".* 200\n.*matches no secret.* 401\n\z/s,
                 'the signed webhook is accepted, and the forged one is rejected');
 }
 
@@ -98,7 +104,7 @@ sub follow {
     with_reload(step(qr/keys create shop-app/));
     is(sh(step(qr/jobs\.send/)), "Welcome, user 7\n", 'the worker finishes a job');
 
-    send_webhooks();
+    send_webhooks('messageId');
     delivered($round);
 
     edit_prometheus() if $round == 1;
@@ -186,9 +192,8 @@ subtest 'the application stops' => sub {
     my $alerts = 'curl -sS http://127.0.0.1:9090/api/v1/alerts';
 
     unlike(sh($inbox), $problem, 'deliveries work at first');
-    sh('nginx -c /etc/application.conf -s stop');
-    sh('while [ -e /run/application.pid ]; do sleep 0.1; done');
-    send_webhooks();
+    stop_application();
+    send_webhooks('messageId');
 
     eventually($inbox, $problem, 'queuectl shows the problem');
     eventually($alerts, qr/"QueuesFailing","code":"deliveries_failing"[^}]*"queue":"inbox"/,
@@ -199,6 +204,27 @@ subtest 'the application stops' => sub {
     sh('nginx -c /etc/application.conf');
     delivered(3);
     ok(wait_for(sub { sh($inbox) !~ $problem }, 90), 'the problem disappears');
+};
+
+subtest 'Redis and the application stop, and nginx restarts' => sub {
+    my $query = 'curl -sS http://127.0.0.1:9090/api/v1/query -d query=queues_spool_requests';
+    my $waiting = qr/"acme\.shop\.inbox" has 2 requests, .*\(no connection to Redis\)/;
+
+    stop_application();
+    sh('service redis-server stop');
+    send_webhooks('spooled');
+    sh('service nginx restart');
+    send_webhooks('spooled');
+
+    is(sh('stat -c "%U %a" /var/lib/nginx/spool'), "www-data 700\n", 'the spool is private');
+    eventually('queuectl doctor', $waiting, 'doctor says what waits, and why');
+    eventually('cat /var/log/nginx/error.log', qr/acme\.shop\.inbox.*no connection.*spool_waiting/,
+               'so does the error log');
+    eventually($query, qr/"acme\.shop\.inbox"[^}]*"waiting"\},"value":\[[\d.]+,"2"/, 'Prometheus counts them');
+
+    sh('nginx -c /etc/application.conf; service redis-server start');
+    eventually('find /var/lib/nginx/spool -type f | wc -l', qr/\A0$/, 'the spool empties');
+    delivered(5);
 };
 
 sh('sed -i /snippets/d /etc/nginx/sites-enabled/shop');

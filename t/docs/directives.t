@@ -23,7 +23,7 @@ my $conf = join '', map { slurp($_) } glob "$top/src/conf/*.c";
 # the table: name, flags, setter, field
 
 my @table;
-my $sources = join '', map { slurp($_) } glob "$top/src/*/*.c $top/src/api/*/*.c";
+my $sources = join '', map { slurp($_) } glob "$top/src/*/*.c $top/src/{api,store}/*/*.c";
 my %rows = $sources =~ /^const ngx_command_t +(\w+)\[\] = \{(.*?)^\};/msg;
 my @joined = slurp("$top/ngx_queues_module.c") =~ /^    (\w+_commands),$/mg;
 
@@ -287,6 +287,7 @@ my %value = (
     queues_pubsub_max_delivery_attempts => '5',
     queues_redis_accept => 'no_aof', queues_project_limit => '* memory=1g',
     queues_backlog => '* disk', queues_backlog_path => "$dir/backlog",
+    queues_spool => 'off',
 );
 
 spurt("$dir/keys", '');

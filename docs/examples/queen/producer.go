@@ -75,7 +75,7 @@ func send(items []item) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// "queued", or "duplicate" of what an earlier try, or an earlier run, has stored
+	// The status is "queued", "buffered" (in the spool) or "duplicate" (stored earlier).
 	for _, result := range results {
 		fmt.Println(result.Status)
 	}

@@ -39,7 +39,7 @@ async function push(items) {
 let items = []
 
 async function send() {
-  // The status is "queued", or "duplicate" if an earlier attempt or run stored the event.
+  // The status is "queued", "buffered" (in the spool) or "duplicate" (stored earlier).
   if (items.length > 0) for (const { status } of await push(items)) console.log(status)
   items = []
 }

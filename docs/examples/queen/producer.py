@@ -38,7 +38,7 @@ def push(items):
 
 
 def send(items):
-    # "queued", or "duplicate" of what an earlier try, or an earlier run, has stored
+    # The status is "queued", "buffered" (in the spool) or "duplicate" (stored earlier).
     for result in push(items) if items else []:
         print(result["status"])
     items.clear()

@@ -19,6 +19,7 @@ my @elsewhere = (
      qr/appendonly no|rewrite-percentage 0|appendonlydir|\.backlog|backlog adopt/, 't/docs/backup.t'],
     ['docs/operate/cluster.md', 'sh', qr/--cluster import/, 't/compat/data.t'],
     ['docs/operate/cluster.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
+    ['docs/operate/spool.md', 'sh', qr/./, 't/docs/guides_spool.t'],
     ['docs/security.md', 'redis', qr/^ACL SETUSER/, 't/redis/acl.t'],
     ['docs/security.md', 'json', qr/"roles"/, 't/docs/shapes.t'],
 );
