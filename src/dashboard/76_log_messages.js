@@ -213,7 +213,8 @@ function pushMessage(page) {
                                     ...(id.input.value && { transactionId: id.input.value }) })
       const [stored] = await queen("POST", "/push", "queen.push", { body: `{"items":[${rest.slice(0, -1)},"payload":${payload.input.value}}]}` })
       const shown = visibleString(stored.transaction_id)
-      say(stored.status === "duplicate" ? `Message ${shown} is a duplicate and was not stored again.` : `Message ${shown} stored.`)
+      say(stored.status === "duplicate" ? `Message ${shown} is a duplicate and was not stored again.`
+        : stored.status === "buffered" ? `Message ${shown} waits in the node's spool until Redis takes it.` : `Message ${shown} stored.`)
       page.again()
     },
   })

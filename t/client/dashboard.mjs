@@ -1,6 +1,6 @@
 // The dashboard in a real Chromium: the stories of t/client/dashboard, one per core (at most four).
 // The last ones change or stop Redis, so they run alone. Environment: URL, CHROMIUM, MODULES,
-// KEY (may all), LIMITED (may little), READER (may look at logs alone), BACKLOG (the queues_backlog_path),
+// KEY (may all), LIMITED (may little), READER (may look at logs alone), BACKLOG (the queues_backlog_path), SPOOL (the queues_spool),
 // NO_PEEK (may only get queues), WEBHOOK_SECRET, APP_IS_UP (the inbox's application fails until this file exists),
 // ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, REDIS_CLOCK, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
 // of stories, with commas; all where it is missing), WAITING_RETRIES (the size of twoCauses; default: 1100).
@@ -34,6 +34,7 @@ import { allFailed, allStates, retriesOnOlderNode, twoCauses, waiting } from "./
 import { kinds, names, prefix, rights } from "./dashboard/rights.mjs"
 import { replay } from "./dashboard/replay.mjs"
 import { sampling } from "./dashboard/sampling.mjs"
+import { spool } from "./dashboard/spool.mjs"
 import { sqs } from "./dashboard/sqs.mjs"
 import { staleRefresh } from "./dashboard/stale_refresh.mjs"
 import { targets } from "./dashboard/targets.mjs"
@@ -57,7 +58,7 @@ try {
     while (wanted.length) await browser.play(...wanted.shift())
   }))
   // These change Redis's settings, its clock or the diagnostics, so they run alone.
-  for (const [name, play] of Object.entries({ diagnostics, away, fullProject, stoppedWorker, retention })) {
+  for (const [name, play] of Object.entries({ diagnostics, away, fullProject, stoppedWorker, retention, spool })) {
     if (!only || only.includes(name)) await browser.play(name, play)
   }
 } finally {

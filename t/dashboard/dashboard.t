@@ -32,6 +32,7 @@ my $p = NgxQueues::Push->new(workers => 2,
             . ' queues_oidc_issuer https://queues.example.com; queues_oidc_key '
             . NgxQueues::Jwt->rsa->private . ';'
             . ' queues_backlog_path %%DIR%%/backlog min_free=0;'
+            . ' queues_spool %%DIR%%/spool min_free=0;'
             . ' queues_backlog o/backlog disk after=0;'
             . ' queues_redis_accept backlog_loss;'      # a test deletes a file
             . ' queues_queue o/schedules/reports;'
@@ -54,7 +55,7 @@ my $p = NgxQueues::Push->new(workers => 2,
               . ' location /api/v1/ { queues_queen_api o/logs; }'
               . ' location /v1/projects/ { queues_pubsub_api o; }'
               . ' location /sqs/ { queues_sqs_api o/sqs; queues_auth off; }'
-              . ' location = /in { queues_enqueue o/binary/inbox request; }'
+              . ' location = /in { queues_enqueue o/binary/inbox request; queues_spool off; }'
               . ' location @jobs { queues_push_target jobs *; return 204; }'
               . ' location /webhooks/ { queues_enqueue o/inbox/inbox request'
               . '     verify=hub copy=archive; }'
@@ -73,7 +74,7 @@ my $s = $p->server;
 my $files = $p->tls->files('*.example.com');
 
 stories_ok('dashboard.mjs', $s, LIMITED => $limited, NO_PEEK => $no_peek,
-    READER => $reader, BACKLOG => $s->dir . '/backlog',
+    READER => $reader, BACKLOG => $s->dir . '/backlog', SPOOL => $s->dir . '/spool',
     WEBHOOK_SECRET => $secret, APP_IS_UP => $s->dir . '/app_is_up',
     ENDPOINT_CERTIFICATE => $files->{certificate}, ENDPOINT_KEY => $files->{key},
     REDIS_PID => join(' ', map { $_->pid } $s->redis->primaries),
