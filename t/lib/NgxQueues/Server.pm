@@ -424,7 +424,9 @@ sub kill {
     wait_for { !grep { CORE::kill(0, $_) && alive($_) } @workers } 10;
 }
 
-sub alive { slurp("/proc/$_[0]/stat") =~ /^\d+ \(.*\) [^ZX]/s }
+# A killed worker keeps its sockets until its last thread has left a sync.
+
+sub alive { scalar grep { slurp($_) =~ /^\d+ \(.*\) [^ZX]/s } glob "/proc/$_[0]/task/*/stat" }
 
 # The check reads Redis with many commands, so no node may write meanwhile.
 
