@@ -6,6 +6,8 @@
 
 #define _GNU_SOURCE
 
+#include <dirent.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -24,6 +26,8 @@
 
 
 static char  root[PATH_MAX], rules[PATH_MAX], calls[PATH_MAX];
+
+static __thread int  was_held;      /* the last call in the root */
 
 
 /* nginx clears the environment of its workers */
@@ -98,7 +102,7 @@ find_rule(const char *call, const char *path)
 
     fd = syscall(SYS_openat, AT_FDCWD, rules, O_RDONLY);
     n = syscall(SYS_read, fd, text, sizeof(text) - 1);
-    (void) close((int) fd);
+    (void) syscall(SYS_close, fd);
 
     text[n > 0 ? n : 0] = '\0';
     rest = text;
@@ -128,7 +132,7 @@ record(const char *call, const char *path, long rule)
 
     fd = syscall(SYS_openat, AT_FDCWD, calls, O_WRONLY|O_APPEND);
     (void) syscall(SYS_write, fd, line, n);
-    (void) close((int) fd);
+    (void) syscall(SYS_close, fd);
 }
 
 
@@ -148,6 +152,8 @@ intercept(const char *call, int fd, const char *name)
 
     rule = find_rule(call, path);
     record(call, path, rule);
+
+    was_held = (rule == HOLD);
 
     while (rule == HOLD) {
         (void) usleep(10000);
@@ -224,6 +230,76 @@ fsync(int fd)
 }
 
 
+/* Only a file that was written can report an error, and it is closed anyway. */
+
+int
+close(int fd)
+{
+    int   saved;
+    long  rule;
+
+    saved = errno;
+    rule = (fcntl(fd, F_GETFL) & O_ACCMODE) == O_WRONLY
+           ? intercept("close", fd, ".") : 0;
+    errno = rule ? (int) rule : saved;
+
+    return (syscall(SYS_close, fd) == -1 || rule) ? -1 : 0;
+}
+
+
+static int
+is_missed(DIR *dir, const char *name)
+{
+    char         buffer[PATH_MAX];
+    const char  *path;
+
+    path = resolve(dirfd(dir), name, buffer);
+
+    return path && find_rule("miss", path);
+}
+
+
+/* A whole listing counts as one call. */
+
+struct dirent64 *
+readdir64(DIR *dir)
+{
+    int                saved;
+    struct dirent64   *entry;
+    struct dirent64  *(*libc_readdir)(DIR *dir);
+
+    saved = errno;
+    libc_readdir = dlsym(RTLD_NEXT, "readdir64");
+
+    if (telldir(dir) == 0 && intercept("readdir", dirfd(dir), ".")) {
+        return NULL;
+    }
+
+    do {
+        errno = saved;
+        entry = libc_readdir(dir);
+    } while (entry && was_held && is_missed(dir, entry->d_name));
+
+    return entry;
+}
+
+
+int
+renameat(int from_fd, const char *from, int fd, const char *name)
+{
+    return intercept("rename", from_fd, from)
+           ? -1 : (int) syscall(SYS_renameat2, from_fd, from, fd, name, 0);
+}
+
+
+int
+utimensat(int fd, const char *name, const struct timespec times[2], int flags)
+{
+    return intercept("utimens", fd, name)
+           ? -1 : (int) syscall(SYS_utimensat, fd, name, times, flags);
+}
+
+
 int
 mkdirat(int fd, const char *name, mode_t mode)
 {
@@ -256,24 +332,27 @@ faccessat(int fd, const char *name, int mode, int flags)
 }
 
 
-/*
- * The rule's number is the free space in MiB (default: 1 TiB).  That of the rule
- * "inodes" is how many of 1,024 are free (default: no limit).
- */
+/* The numbers of "free" and "inodes" are one too high, because 0 means no rule. */
 
 int
 fstatvfs64(int fd, struct statvfs64 *fs)
 {
-    long  rule;
+    long  space, inodes;
 
-    rule = intercept("statvfs", fd, ".");
+    if (intercept("statvfs", fd, ".")) {
+        return -1;
+    }
+
+    space = find_rule("free", ".");
+    inodes = find_rule("inodes", ".");
 
     memset(fs, 0, sizeof(*fs));
 
     fs->f_frsize = 1024UL * 1024;
-    fs->f_bavail = rule ? rule : 1024L * 1024;
-    fs->f_favail = find_rule("inodes", ".");
-    fs->f_files = fs->f_favail ? 1024 : 0;
+    fs->f_blocks = find_rule("size", ".");
+    fs->f_bavail = space ? space - 1 : 1024L * 1024;
+    fs->f_favail = inodes ? inodes - 1 : 0;
+    fs->f_files = inodes ? 1024 : 0;
 
     return 0;
 }

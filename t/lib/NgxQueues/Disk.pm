@@ -1,6 +1,6 @@
 package NgxQueues::Disk;
 
-# A backlog directory in which a test can watch, hold and fail nginx's calls.
+# A backlog or spool directory in which a test can watch, hold and fail nginx's calls.
 #
 #     my $disk = NgxQueues::Disk->new;
 #     my $dir = $disk->dir;
@@ -11,12 +11,15 @@ package NgxQueues::Disk;
 #     $disk->fail(fsync => '*', ENOSPC);
 #     $disk->free_space(5);                in MiB; the default is 1 TiB
 #     $disk->free_inodes(5);               of 1,024; the default is no limit
+#     $disk->size(100);                    in MiB; by default, none is reported
+#     $disk->miss('o/p/f');                a held readdir will skip such entries
+#     $disk->release('read');              removes the rules of that call
 #     $disk->release;                      removes all rules
 #
-# The calls are open, read, write, fsync, mkdir, link, unlink, access and
-# statvfs. A pattern is a glob for the path within the directory, which itself
-# is ".". "*" also matches "/". Release before nginx stops, because a worker
-# waits for its threads.
+# The calls are open, read, write, fsync, close (of a written file), mkdir, link,
+# unlink, rename (by its source), utimens, readdir, access and statvfs. A pattern
+# is a glob for the path within the directory, which itself is ".". "*" also
+# matches "/". Release before nginx stops, because a worker waits for its threads.
 
 use strict;
 use warnings;
@@ -25,6 +28,7 @@ use Cwd 'realpath';
 
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Server;
+use NgxQueues::Wait;
 
 my $library;
 
@@ -99,19 +103,31 @@ sub hold {
 sub free_space {
     my ($self, $mebibytes) = @_;
 
-    return $self->fail('statvfs', '*', $mebibytes);
+    return $self->fail('free', '*', $mebibytes + 1);
 }
 
 sub free_inodes {
     my ($self, $count) = @_;
 
-    return $self->fail('inodes', '*', $count);
+    return $self->fail('inodes', '*', $count + 1);
+}
+
+sub size {
+    my ($self, $mebibytes) = @_;
+
+    return $self->fail('size', '*', $mebibytes);
+}
+
+sub miss {
+    my ($self, $pattern) = @_;
+
+    return $self->fail('miss', $pattern, 1);
 }
 
 sub release {
-    my ($self) = @_;
+    my ($self, $call) = @_;
 
-    return $self->set_rules('');
+    return $self->set_rules($call ? $self->{rules} =~ s/^$call .*\n//mgr : '');
 }
 
 # The calls that have begun since forget() (with all => 1: ever), in order.
@@ -121,14 +137,13 @@ sub calls {
     my ($self, %options) = @_;
 
     my @calls;
-    my $log = slurp("$self->{control}/calls");
+    my $log = substr slurp("$self->{control}/calls"),
+                     $options{all} ? 0 : $self->{forgotten} // 0;
 
     while ($log =~ /^(\d+) (\w+) (\w+) (.*)\n/mg) {
         push @calls,
             { pid => $1, thread => $2, held => $3 eq 'held', text => $4 };
     }
-
-    splice @calls, 0, $options{all} ? 0 : $self->{forgotten} // 0;
 
     return @calls;
 }
@@ -136,7 +151,7 @@ sub calls {
 sub forget {
     my ($self) = @_;
 
-    $self->{forgotten} += () = $self->calls;
+    $self->{forgotten} = 1 + rindex slurp("$self->{control}/calls"), "\n";
 
     return;
 }
@@ -149,6 +164,18 @@ sub held {
     my @held = map { $_->{text} } grep { $_->{held} } $self->calls;
 
     return @held;
+}
+
+# Waits until a call with this text has begun $count more times. After two calls
+# of a periodic task, one whole run has seen the test's last change.
+
+sub wait_for_calls {
+    my ($self, $text, $count) = @_;
+
+    my $calls = sub { scalar(() = slurp("$self->{control}/calls") =~ / \Q$text\E\n/g) };
+    my $before = $calls->();
+
+    return wait_for { $calls->() >= $before + $count };
 }
 
 1;
