@@ -5,7 +5,7 @@
 use strict;
 use warnings;
 
-use Errno qw/EIO ENOSPC EROFS/;
+use Errno qw/EACCES EIO ENOSPC EROFS/;
 use Test::More;
 
 use NgxQueues::Disk;
@@ -121,7 +121,7 @@ subtest 'a move hangs and fails, and then the deletion fails' => sub {
     is(fifo(), 'a b c d', 'each is stored once');
 };
 
-subtest 'the folders cannot be listed' => sub {
+subtest 'folders cannot be listed or written' => sub {
     $spool->quit;
     $disk->fail(readdir => 'acme.*', EIO);
     $spool->start;
@@ -129,6 +129,10 @@ subtest 'the folders cannot be listed' => sub {
     is(send_all('a'), 'stored stored stored', 'requests go to Redis');
     ok(failing(qr{cannot use "\S+/acme.shop\S*" \(Input/output}), 'spool_failing');
     is($spool->requests('fifo'), -1, 'the metrics do not claim that a folder is empty');
+
+    $disk->fail(access => 'acme.shop.inbox', EACCES);
+    $disk->release('readdir');
+    ok(failing(qr/acme.shop.inbox" \(Permission denied/), 'also for a folder of another user');
 
     $disk->release;
     ok(failing(qr/\A\z/), 'the finding ends');
