@@ -177,7 +177,20 @@ subtest 'other names' => sub {
     $spool->wait_for_connections;
 
     is($spool->post('/fifo', 'a'), 'stored', 'they hold up no request');
-    is(scalar(grep { -e } @strays), 3, 'and are left alone');
+    is(unlink(@strays), 3, 'and are left alone');
+};
+
+subtest 'the highest name' => sub {
+    my $stray = "$folder/7fffffffffffffff-00000000-00000001-0001";
+
+    replay();
+    spurt($stray, 'x');
+    wait_for { !-e $stray };
+    $spool->redis->shutdown;
+
+    my @accepted = grep { $spool->post('/fifo', $_) ne '503' } 'b';
+
+    is_deeply(replay(), \@accepted, 'no later request is accepted and then overlooked');
 };
 
 $spool->finish;

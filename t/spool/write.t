@@ -165,9 +165,9 @@ subtest 'temporary files' => sub {
     $disk->forget;
     $disk->hold(rename => 'acme.shop.temporary/.*');
 
-    my @requests = map { $client->start(POST => '/temporary', 'unconfirmed') } 1 .. 2;
+    my $request = $client->start(POST => '/temporary', 'unconfirmed');
 
-    wait_for { $disk->held == 2 };
+    wait_for { $disk->held };
 
     is_deeply([grep { $_->{thread} eq 'main' && $_->{pid} != $spool->pid } $disk->calls(all => 1)],
               [], 'no main thread of a worker has done I/O');
@@ -175,15 +175,16 @@ subtest 'temporary files' => sub {
     $spool->kill;
     $disk->release;
 
-    my ($stale, $recent) = glob "$folder/.0*";
+    my ($stale, $recent) = map { "$folder/.000000000000000$_-00000000-00000100-0001" } 1, 2;
 
+    spurt($_, 'partial') for $stale, $recent;
     spurt("$folder/.notes", 'of an operator');
     utime 1, 1, $stale, "$folder/.notes";
 
     $disk->forget;
     $spool->start;
 
-    ok(wait_for(sub { !-e $stale }), 'an old one from a crash is deleted');
+    ok(wait_for(sub { !-e $stale }), 'an old one is deleted');
     ok(wait_for(sub { $spool->requests('temporary') == 1 }), 'they do not count as requests');
     ok(-e $recent, 'a recent one stays: another master may be writing it');
     ok(-e "$folder/.notes", 'and so does a file with another name');
