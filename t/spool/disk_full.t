@@ -105,6 +105,10 @@ subtest 'max_size' => sub {
     $disk->release;
 
     is($spool->post('/inbox', 'x' x 4096), 'spooled', 'a file counts in whole blocks');
+
+    # A listing that overlaps a write counts its file twice, until the next one.
+
+    $disk->wait_for_calls('readdir acme.shop.inbox', 1);
     has_blocks(2);
 
     $disk->forget;
@@ -153,8 +157,9 @@ subtest 'kept and rejected files count' => sub {
     is(scalar $spool->bodies('inbox'), 8, 'nothing was dropped to make room');
 
     $spool->redis->shutdown;
+    sleep 1;
 
-    is($spool->post('/inbox', 'a'), 'spooled', 'a later write succeeds');
+    is($spool->post('/inbox', 'a'), 'spooled', 'a write succeeds, over a second after the last failure');
     ok(failing(qr/\A\z/), 'and spool_failing ends');
 };
 
