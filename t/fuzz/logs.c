@@ -356,7 +356,7 @@ fuzz_start(u_char *operation)
 {
     ngx_queues_store_log_tx_t    tx;
     ngx_queues_store_log_pop_t   pop;
-    ngx_queues_store_log_push_t  push;
+    ngx_queues_store_log_push_t  push = { .nitems = 0 };
     ngx_queues_log_extension_t   extension = { fuzz_ref, INT64_MAX };
 
     memset(&pop, 0, sizeof(pop));

@@ -668,7 +668,7 @@ fuzz_start(u_char operation, ngx_str_t *rest)
 {
     ngx_str_t                    half;
     ngx_queues_store_log_tx_t    tx;
-    ngx_queues_store_log_push_t  push;
+    ngx_queues_store_log_push_t  push = { .nitems = 0 };
 
     fuzz_nitems = 0;
     fuzz_nacks = 0;

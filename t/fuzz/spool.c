@@ -150,6 +150,7 @@ fuzz_record(ngx_pool_t *pool, ngx_str_t *text)
     content.len = NGX_QUEUES_SPOOL_HEADER + text->len;
     content.data = ngx_pnalloc(pool, content.len);
 
+    fuzz_assert(content.data);
     fuzz_assert(ngx_queues_spool_encrypt(fuzz_keys[1], text, content.data)
                 == NGX_OK);
 
