@@ -146,6 +146,7 @@ ngx_queues_spool_string(ngx_queues_spool_codec_t *codec, ngx_str_t *string)
     }
 
     if (codec->pool == NULL && string->len) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): it writes */
         ngx_memcpy(p, string->data, string->len);
     }
 
