@@ -224,7 +224,7 @@ function Quota.admit(root, bytes)
             .. 'bytes and the request needs %.0f more, but its memory limit is '
             .. '%.0f bytes (queues_project_limit). %s, or ask the operator to '
             .. 'raise the limit.', measured + recent, cost, limit.memory,
-            cost > ceiling and 'Send less per request'
+            cost > limit.memory and 'Send less per request'
             or advice(root, measured)))
     end
 

@@ -7,7 +7,9 @@
 --     root:tk:PAGE  hash: slot → the highest serial number that was stored
 --
 -- A request's last argument is "TICKET ARRIVED", with the time in ms at which nginx
--- got it.  A replay adds " r", and optionally a ticket that must be stored first.
+-- got it.  A replay adds " r".  In an ordered batch, that is " r[PREVIOUS] TURN": the
+-- request runs only if the ticket PREVIOUS is stored, and then stores TURN for the next.
+-- Its own ticket cannot serve for that, since its first attempt may have stored it early.
 
 local Ticket = ...
 local Coalesce, Context = require('lib.coalesce'), require('lib.context')
@@ -18,14 +20,18 @@ local call, try, match = redis.call, redis.pcall, string.match
 local LIFETIME = 8 * Lib.DAY    -- a week after its worker's daily change of id
 
 local TICKET = '(%x+):(%d+):(%d+)'
-local ARGUMENT = '^' .. TICKET .. ' (%d+) ?(r?)(.*)'
+local ARGUMENT = '^' .. TICKET .. ' (%d+) ?(r?)(%S*) ?(.*)'
 
 
 local function look_up(root, page, slot, serial)
     local key = root .. ':tk:' .. page
     local stored = try('HGET', key, slot)
 
-    if type(stored) == 'table' then     -- damaged
+    if type(stored) == 'table' then
+        if not match(stored.err, '^WRONGTYPE') then
+            error(stored)
+        end
+
         call('UNLINK', key)
     end
 
@@ -36,20 +42,30 @@ local function look_up(root, page, slot, serial)
 end
 
 
-local function is_stored(root, ticket)
-    local page, slot, serial = match(ticket, TICKET)
+local function look_up_text(root, text)
+    local page, slot, serial = match(text, TICKET)
 
-    return page and look_up(root, page, slot, serial).is_stored
+    return page and look_up(root, page, slot, serial)
+end
+
+
+local function record(root, ticket, must_renew)
+    if call('HSET', ticket.key, ticket.slot, ticket.serial) == 1 or must_renew then
+        Lifetime.set(root, ticket.key, LIFETIME)
+    end
 end
 
 
 -- A late replay's ticket must last until the second replay.
-local function record(root, request)
-    local ticket = request.ticket
+local function record_request(root, request)
+    record(root, request.ticket, request.is_replay)
+end
 
-    if call('HSET', ticket.key, ticket.slot, ticket.serial) == 1 or request.is_replay then
-        Lifetime.set(root, ticket.key, LIFETIME)
-    end
+
+-- Without a write, WAIT would not wait for the replicas.
+local function confirm(root, request)
+    record_request(root, request)
+    request.reply = 'KNOWN'
 end
 
 
@@ -65,7 +81,7 @@ local function serve(run, root, requests)
         local reply = request.reply
 
         if reply and not reply.err then
-            record(root, request)
+            record_request(root, request)
 
         elseif not (reply or succeeded) then
             request.reply = Coalesce.error_reply(problem)
@@ -74,49 +90,61 @@ local function serve(run, root, requests)
 end
 
 
+local function replay(run, root, request, previous, turn)
+    local is_in_turn = previous == '' or (look_up_text(root, previous) or {}).is_stored
+
+    if request.ticket.is_stored then
+        confirm(root, request)
+
+    elseif is_in_turn then
+        serve(run, root, { request })
+    else
+        request.reply = Report.err('OUTOFTURN', 'an earlier request is missing')
+    end
+
+    turn = is_in_turn and request.reply and not request.reply.err and look_up_text(root, turn)
+
+    if turn then
+        record(root, turn)
+    end
+end
+
+
 -- Wraps the handler of a coalesced function, whose requests get arrived and is_replay.
--- Further replies: "KNOWN" for a request that was stored before, and the error OUTOFTURN
--- if its predecessor is missing.
--- Cost: two commands per request, and two more for a new slot or a replay.
+-- Further replies: "KNOWN" for a request that was stored before, and the error OUTOFTURN.
+-- Cost: two commands per request, two more for a new slot, and up to five for a replay.
 function Ticket.once(run)
     return function(root, requests)
         local first_attempts = {}
 
         for index, request in ipairs(requests) do
-            local page, slot, serial, arrived, replay, predecessor =
+            local page, slot, serial, arrived, mark, previous, turn =
                 match(table.remove(request) or '', ARGUMENT)
 
             -- A replay runs alone: it depends on the tickets and deduplication records of
             -- the requests before it, which can include its own first attempt.
-            if replay == 'r' then
+            if mark == 'r' then
                 serve(run, root, first_attempts)
-                first_attempts = {}
+                first_attempts, request.is_replay = {}, true
 
                 if index > 1 and Context.spent() then
                     return
                 end
             end
 
-            local ticket = page and look_up(root, page, slot, serial)
+            request.ticket = page and look_up(root, page, slot, serial)
+            request.arrived = tonumber(arrived)
 
-            if not ticket then
+            if not page then
                 request.reply = Report.wrong('a request with a ticket')
+
+            elseif request.is_replay then
+                replay(run, root, request, previous, turn)
+
+            elseif request.ticket.is_stored then
+                confirm(root, request)
             else
-                request.ticket, request.arrived = ticket, tonumber(arrived)
-                request.is_replay = replay == 'r'
-
-                if ticket.is_stored then
-                    record(root, request)   -- without a write, WAIT would not wait
-                    request.reply = 'KNOWN'
-
-                elseif predecessor ~= '' and not is_stored(root, predecessor) then
-                    request.reply = Report.err('OUTOFTURN', 'an earlier request is missing')
-
-                elseif request.is_replay then
-                    serve(run, root, { request })
-                else
-                    first_attempts[#first_attempts + 1] = request
-                end
+                first_attempts[#first_attempts + 1] = request
             end
         end
 

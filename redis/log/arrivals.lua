@@ -24,7 +24,7 @@ function Arrivals.record(log, append, start, timestamp)
         return
     end
 
-    local entries, offset, later = log.write.index, start, append.later or {}
+    local entries, offset, later = log.write.index, start, log.later or {}
 
     for position = append.flat + 1, append.flat + append.n do
         if not (log.dup and log.dup[position]) then
@@ -36,15 +36,18 @@ function Arrivals.record(log, append, start, timestamp)
 end
 
 
--- Returns which of the messages that were found with an append's ids arrived within the
--- window of it, by their positions in log.offsets.
-function Arrivals.within_window(log, append)
-    local positions, fields, times, found = {}, {}, {}, {}
+-- Returns which of the messages that were found with the pushed ids arrived within the
+-- window of their push, by their positions in log.offsets.
+function Arrivals.within_window(log)
+    local positions, fields, arrivals, times, found = {}, {}, {}, {}, {}
 
-    for position = append.flat + 1, append.flat + append.n do
-        if log.offsets[position] then
-            positions[#positions + 1] = position
-            fields[#fields + 1] = field(append.lane, log.offsets[position])
+    for _, append in ipairs(log.pushes) do
+        for position = append.flat + 1, append.flat + append.n do
+            if log.offsets[position] then
+                positions[#positions + 1] = position
+                fields[#fields + 1] = field(append.lane, log.offsets[position])
+                arrivals[#arrivals + 1] = append.arrived or log.c.now
+            end
         end
     end
 
@@ -56,12 +59,10 @@ function Arrivals.within_window(log, append)
         end
     end
 
-    local arrived = append.arrived or log.c.now
-
-    append.later = {}
+    log.later = {}
 
     for number, position in ipairs(positions) do
-        local time = times[number] or log.moments[position]
+        local arrived, time = arrivals[number], times[number] or log.moments[position]
 
         -- After the clock went back, a partition's timestamps are in the future.
         if not times[number] and time > log.c.now then
@@ -69,7 +70,7 @@ function Arrivals.within_window(log, append)
         end
 
         found[position] = math.abs(arrived - time) < log.p.dedup
-        append.later[position] = time > arrived and time <= log.c.now and time
+        log.later[position] = time > arrived and time <= log.c.now and time
     end
 
     return found

@@ -309,12 +309,12 @@ local function look_up_own(t, list, n, all)
 end
 
 
--- What was found of an append's ids was pushed before if that is not too long
--- ago: t.dup has "offset:ms" of it.
-local function note_duplicates(t, append)
-    local is_recent = Arrivals.within_window(t, append)
+-- What was found of k ids was pushed before if that is not too long ago: t.dup
+-- has "offset:ms" of it.
+local function note_duplicates(t, k)
+    local is_recent = Arrivals.within_window(t)
 
-    for i = append.flat + 1, append.flat + append.n do
+    for i = 1, k do
         if is_recent[i] then
             t.dup = t.dup or {}
             t.dup[i] = Lib.text(t.offsets[i]) .. ':' .. Lib.text(t.moments[i])
@@ -363,8 +363,8 @@ function Ids.name_ids(log)
         look_up_own(log, queried, queried_ids, queried_ids == total)
     end
 
-    for index = 1, log.offsets and #appends or 0 do
-        note_duplicates(log, appends[index])
+    if log.offsets then
+        note_duplicates(log, total)
     end
 end
 

@@ -98,6 +98,25 @@ ngx_queues_conf_init_main(ngx_conf_t *cf, void *conf)
 }
 
 
+ngx_queues_conf_main_t *
+ngx_queues_conf_of_cycle(ngx_cycle_t *cycle)
+{
+    ngx_uint_t  i;
+
+    if (cycle == NULL || ngx_is_init_cycle(cycle)) {
+        return NULL;
+    }
+
+    for (i = 0; i < cycle->modules_n; i++) {
+        if (cycle->modules[i] == &ngx_queues_module) {
+            return ngx_http_cycle_get_module_main_conf(cycle, ngx_queues_module);
+        }
+    }
+
+    return NULL;
+}
+
+
 void *
 ngx_queues_conf_create_loc(ngx_conf_t *cf)
 {

@@ -230,6 +230,9 @@ ngx_int_t ngx_queues_conf_error(ngx_conf_t *cf, const char *fmt, ...);
     ngx_queues_conf_invalid(cf, "invalid \"%V\" in \"%V\": %s", arg,          \
                             (cf)->args->elts, fix)
 
+/* Also for an old cycle.  NULL if it lacks this module or an http block. */
+ngx_queues_conf_main_t *ngx_queues_conf_of_cycle(ngx_cycle_t *cycle);
+
 /* Reads the directory that comes before a directive's parameters. */
 char *ngx_queues_conf_directory(ngx_conf_t *cf, const ngx_queues_param_t *param,
     const char *example, ngx_str_t *name);

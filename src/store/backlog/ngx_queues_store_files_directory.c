@@ -113,25 +113,9 @@ ngx_queues_files_create_id(ngx_fd_t directory)
 static ngx_queues_conf_backlog_path_t *
 ngx_queues_files_path_of(ngx_cycle_t *cycle)
 {
-    ngx_uint_t               i;
-    ngx_queues_conf_main_t  *qmcf;
+    ngx_queues_conf_main_t *qmcf = ngx_queues_conf_of_cycle(cycle);
 
-    if (cycle == NULL || ngx_is_init_cycle(cycle)) {
-        return NULL;
-    }
-
-    /* the old configuration may not have loaded this module */
-
-    for (i = 0; i < cycle->modules_n; i++) {
-
-        if (cycle->modules[i] == &ngx_queues_module) {
-            qmcf = ngx_http_cycle_get_module_main_conf(cycle,
-                                                       ngx_queues_module);
-            return qmcf ? qmcf->backlog_path : NULL;
-        }
-    }
-
-    return NULL;
+    return qmcf ? qmcf->backlog_path : NULL;
 }
 
 

@@ -42,7 +42,7 @@ typedef struct {
     size_t                       largest;
 
     ngx_queues_pack_step_e       step;
-    ngx_queue_t                  link;       /* in plain.sequence */
+    ngx_queue_t                  link;       /* in plain.order */
     ngx_uint_t                   is_held;    /* by an earlier send in it */
     ngx_queues_permit_t          permit;
     ngx_str_t                    words;
@@ -70,8 +70,8 @@ ngx_queues_pack_copy(ngx_queues_pack_t *pack,
 
     pack->plain = *send;
 
-    if (send->sequence) {
-        ngx_queue_insert_tail(send->sequence, &pack->link);
+    if (send->order) {
+        ngx_queue_insert_tail(send->order, &pack->link);
     }
 
     pack->packed = ngx_palloc(pack->pool, send->n * (sizeof(*m) + 1));
@@ -100,7 +100,7 @@ ngx_queues_pack_copy(ngx_queues_pack_t *pack,
 static void
 ngx_queues_pack_free(ngx_queues_pack_t *pack)
 {
-    if (pack->plain.sequence) {
+    if (pack->plain.order) {
         ngx_queue_remove(&pack->link);
     }
 
@@ -153,14 +153,14 @@ ngx_queues_pack_send(ngx_queues_pack_t *pack, ngx_queues_pack_step_e step)
 
     pack->step = step;
 
-    if (pack->plain.sequence) {
-        if (ngx_queue_head(pack->plain.sequence) != &pack->link) {
+    if (pack->plain.order) {
+        if (ngx_queue_head(pack->plain.order) != &pack->link) {
             pack->is_held = 1;
             return NGX_OK;
         }
 
         ngx_queue_remove(&pack->link);
-        pack->plain.sequence = NULL;
+        pack->plain.order = NULL;
     }
 
     send = pack->plain;
@@ -319,14 +319,14 @@ static void
 ngx_queues_pack_written(void *data, ngx_queues_file_t *files, ngx_uint_t n)
 {
     ngx_queues_pack_t *pack = data;
-    ngx_queue_t *sequence = pack->plain.sequence;
+    ngx_queue_t *order = pack->plain.order;
 
     if (ngx_queues_pack_send_packed(pack, files) != NGX_OK) {
         ngx_queues_pack_fail(pack);
     }
 
-    while (sequence && !ngx_queue_empty(sequence)) {
-        pack = ngx_queue_data(ngx_queue_head(sequence), ngx_queues_pack_t, link);
+    while (order && !ngx_queue_empty(order)) {
+        pack = ngx_queue_data(ngx_queue_head(order), ngx_queues_pack_t, link);
 
         if (!pack->is_held) {
             break;
@@ -548,7 +548,7 @@ ngx_queues_store_pack(const ngx_queues_store_sending_t *send)
         }
     }
 
-    policy = (i < send->n || send->sequence)
+    policy = (i < send->n || send->order)
              ? ngx_queues_conf_backlog(&send->root) : NULL;
     if (policy == NULL) {
         return NGX_DECLINED;

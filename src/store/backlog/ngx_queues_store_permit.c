@@ -44,7 +44,7 @@ ngx_queues_permit_may_be_duplicate(const ngx_queues_store_sending_t *send)
 
     /* if each of them asked, they would write their files one at a time */
 
-    if (send->sequence) {
+    if (send->order) {
         return 0;
     }
 

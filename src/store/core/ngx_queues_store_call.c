@@ -372,7 +372,7 @@ ngx_queues_store_call_done(void *data, ngx_queues_redis_result_e rc,
         result.reason = ngx_queues_redis_result_text(rc);
         result.full = (rc == NGX_QUEUES_REDIS_OOM);
         result.unsent = (rc == NGX_QUEUES_REDIS_DOWN);
-        result.outage = (rc != NGX_QUEUES_REDIS_SCRIPT);
+        result.transient = (rc != NGX_QUEUES_REDIS_SCRIPT);
     }
 
     /* the spool counts a request only if it does not accept it either */

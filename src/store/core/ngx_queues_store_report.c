@@ -95,7 +95,7 @@ ngx_queues_store_failure(ngx_queues_store_call_t *call, ngx_str_t *text,
     result->reason = failure->reason;
     result->full = failure->full;
     result->reserve = failure->reserve;
-    result->outage = failure->full || failure->reserve;
+    result->transient = failure->full || failure->reserve;
     result->never_fits = failure->never_fits;
     result->detail.data = start;
     result->detail.len = (suffix ? suffix : last) - start;
@@ -104,7 +104,7 @@ ngx_queues_store_failure(ngx_queues_store_call_t *call, ngx_str_t *text,
 
     if (failure->code != NGX_QUEUES_STORE_LIMIT
         && failure->code != NGX_QUEUES_STORE_BAD_SCHEDULE
-        && !(call->ticket.is_replay || (call->ticket.text.len && result->outage))
+        && !(call->ticket.is_replay || (call->ticket.text.len && result->transient))
         && failure->logged != ngx_time())
     {
         failure->logged = ngx_time();

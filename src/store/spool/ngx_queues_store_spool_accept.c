@@ -14,7 +14,7 @@
 /* of the default pool's 32 threads */
 #define NGX_QUEUES_SPOOL_WRITERS        16
 
-/* with this many overdue writes, further ones fail immediately */
+/* with this many overdue writes, those of all folders fail immediately */
 #define NGX_QUEUES_SPOOL_STALLED        8
 
 /* ms after a worker's start for which requests wait for the first listing */
@@ -150,7 +150,7 @@ ngx_queues_spool_write_done(void *data)
 
     if (ngx_queues_spool_commit(folder->state, &request->write.file,
                                 request->err == 0)
-        && request->result.outage)
+        && request->result.transient)
     {
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "requests for \"%V\" go to the spool: %s", &folder->name,
@@ -159,6 +159,7 @@ ngx_queues_spool_write_done(void *data)
 
     if (request->write.is_abandoned) {
         ngx_queues_spool_overdue--;
+        folder->overdue--;
 
         if (request->done == NULL) {
             ngx_destroy_pool(request->pool);
@@ -194,6 +195,7 @@ ngx_queues_spool_write_timeout(ngx_event_t *ev)
     if (request->task.is_running) {
         request->write.is_abandoned = 1;
         ngx_queues_spool_overdue++;
+        request->folder->overdue++;
 
     } else {
         ngx_queues_spool_task_cancel(&request->task);
@@ -212,7 +214,8 @@ ngx_queues_spool_to_file(ngx_queues_spool_request_t *request)
 
     request->may_write = 0;
 
-    if (ngx_queues_spool_overdue >= NGX_QUEUES_SPOOL_STALLED) {
+    if (folder->overdue || ngx_queues_spool_overdue >= NGX_QUEUES_SPOOL_STALLED)
+    {
         ngx_queues_spool_write_failed(request, NGX_QUEUES_SPOOL_TIMED_OUT);
         return;
     }
@@ -242,7 +245,7 @@ ngx_queues_spool_called(void *data, ngx_queues_store_result_t *result)
 
     ngx_uint_t  i;
 
-    if (result->outage && request->may_write && !ngx_terminate) {
+    if (result->transient && request->may_write && !ngx_terminate) {
         ngx_queues_spool_set_result(request, result);
         ngx_queues_spool_to_file(request);
         return;
@@ -264,7 +267,7 @@ ngx_queues_spool_to_redis(ngx_queues_spool_request_t *request)
 {
     request->has_called = 1;
 
-    if (ngx_queues_spool_call(&request->record, 0, NULL, ngx_queues_spool_called,
+    if (ngx_queues_spool_call(&request->record, NULL, ngx_queues_spool_called,
                               request)
         != NGX_OK)
     {
@@ -323,10 +326,7 @@ ngx_queues_spool_route(ngx_queues_spool_request_t *request)
     } else if (ngx_queues_spool_is_at_limit(request)) {
         ngx_queues_spool_finish_soon(request);
 
-    } else if (!request->may_write
-               || (ngx_queues_spool_overdue
-                   && !ngx_queues_spool_is_ordered(&request->record)))
-    {
+    } else if (!request->may_write) {
         ngx_queues_spool_without_file(request);
 
     } else {
@@ -350,11 +350,15 @@ ngx_queues_spool_must_wait(ngx_queues_spool_request_t *request)
         state->is_open = 1;
     }
 
-    /* under steady load, a folder empties only if new requests pause */
+    /*
+     * Under steady load, a folder empties only if new requests pause.  All
+     * workers end a pause together, or files would still come at the same rate.
+     */
 
     return ngx_queues_spool_has_files(state) && state->must_yield
            && ngx_queues_spool_elapsed(state->renewed) < NGX_QUEUES_SPOOL_YIELD
-           && ngx_queues_spool_elapsed(request->started) < NGX_QUEUES_SPOOL_YIELD;
+           && request->started / NGX_QUEUES_SPOOL_YIELD
+              == ngx_current_msec / NGX_QUEUES_SPOOL_YIELD;
 }
 
 

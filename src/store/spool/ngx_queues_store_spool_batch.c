@@ -1,6 +1,5 @@
 
 #include "ngx_queues_store_spool_batch.h"
-#include "ngx_queues_store_spool_ticket.h"
 #include "../../base/crypto/ngx_queues_base_envelope.h"
 #include "../../base/text/ngx_queues_base_text.h"
 
@@ -25,8 +24,7 @@ ngx_queues_replay_read_entry(ngx_fd_t place, ngx_queues_replay_entry_t *entry)
     err = ngx_queues_spool_read(place, &entry->file, pool, &entry->record,
                                 &entry->reason);
 
-    if (err == 0 || err == NGX_ENOMEM || err == NGX_EMFILE || err == NGX_ENFILE)
-    {
+    if (err == 0 || ngx_queues_spool_is_shortage(err)) {
         return err;
     }
 
@@ -83,7 +81,7 @@ ngx_queues_replay_batch_read(ngx_queues_replay_batch_t *batch, u_char *folder,
         /* Redis usually knows a kept request, which then needs no packing */
 
         if (entry->record.send.fifo && place == NGX_QUEUES_SPOOL_NEW) {
-            entry->record.send.sequence = &batch->sequence;
+            entry->record.send.order = &batch->order;
         }
     }
 
@@ -142,10 +140,16 @@ ngx_queues_replay_failed(ngx_queues_replay_entry_t *entry,
 {
     entry->detail = result->detail;
 
+    /* never reuse the slot: a later ticket would let late calls pass */
+
+    if (result->code == NGX_QUEUES_STORE_UNAVAILABLE) {
+        entry->batch->turn.own.serial = 0;
+    }
+
     if (ngx_queues_text_keep(entry->batch->pool, &entry->detail) != NGX_OK) {
         entry->reason = NGX_QUEUES_REPLAY_NO_MEMORY;
 
-    } else if (result->outage) {
+    } else if (result->transient) {
         entry->reason = result->reason;
 
     } else if (result->code == NGX_QUEUES_STORE_QUEUE_FULL
@@ -155,7 +159,8 @@ ngx_queues_replay_failed(ngx_queues_replay_entry_t *entry,
         entry->reason = result->reason;
         entry->limit = result->code;
 
-    } else if (entry->declaration == NGX_QUEUES_SPOOL_UNAPPLIED
+    } else if ((entry->declaration == NGX_QUEUES_SPOOL_UNAPPLIED
+                && result->code != NGX_QUEUES_STORE_UNAVAILABLE)
                || (entry->declaration == NGX_QUEUES_SPOOL_APPLIED
                    && result->code == NGX_QUEUES_STORE_NO_QUEUE))
     {
@@ -208,10 +213,10 @@ ngx_queues_replay_called(void *data, ngx_queues_store_result_t *result)
 /* Returns why the request cannot be sent now, or NULL. */
 
 static const char *
-ngx_queues_replay_call(ngx_queues_replay_entry_t *entry,
-    ngx_queues_spool_ticket_t *predecessor)
+ngx_queues_replay_call(ngx_queues_replay_entry_t *entry)
 {
     ngx_queues_spool_record_t *record = &entry->record;
+    ngx_queues_spool_turn_t *turn = &entry->batch->turn;
 
     ngx_int_t  rc;
 
@@ -229,8 +234,18 @@ ngx_queues_replay_call(ngx_queues_replay_entry_t *entry,
     entry->mismatch = NULL;
     entry->limit = NGX_QUEUES_STORE_OK;
 
-    rc = ngx_queues_spool_call(record, 1, predecessor, ngx_queues_replay_called,
-                               entry);
+    turn->previous = turn->own;
+
+    if (turn->own.serial) {
+        ngx_queues_spool_ticket_advance(&turn->own);
+
+    } else if (ngx_queues_spool_is_ordered(record) && entry->batch->n > 1
+               && ngx_queues_spool_ticket_issue(&turn->own) != NGX_OK)
+    {
+        return NGX_QUEUES_REPLAY_NO_MEMORY;
+    }
+
+    rc = ngx_queues_spool_call(record, turn, ngx_queues_replay_called, entry);
 
     if (rc == NGX_AGAIN) {
         return ngx_queues_redis_result_text(NGX_QUEUES_REDIS_DOWN);
@@ -240,16 +255,15 @@ ngx_queues_replay_call(ngx_queues_replay_entry_t *entry,
 }
 
 
-/* An ordered request names the one before it, so they share a round trip. */
+/* Ordered requests have turns, so they can share a round trip too. */
 
 void
 ngx_queues_replay_batch_send(ngx_queues_replay_batch_t *batch)
 {
     ngx_uint_t                  i;
     ngx_queues_replay_entry_t  *entry;
-    ngx_queues_spool_ticket_t  *predecessor;
 
-    predecessor = NULL;
+    batch->turn.own.serial = 0;
     batch->calls = 1;
 
     for (i = batch->nfinished; i < batch->n; i++) {
@@ -259,16 +273,12 @@ ngx_queues_replay_batch_send(ngx_queues_replay_batch_t *batch)
             continue;
         }
 
-        entry->reason = ngx_queues_replay_call(entry, predecessor);
+        entry->reason = ngx_queues_replay_call(entry);
         if (entry->reason) {
             break;
         }
 
         batch->calls++;
-
-        if (ngx_queues_spool_is_ordered(&entry->record)) {
-            predecessor = &entry->record.ticket;
-        }
     }
 
     ngx_queues_replay_batch_release(batch);
@@ -361,6 +371,10 @@ ngx_queues_replay_batch_release(ngx_queues_replay_batch_t *batch)
 
     if (--batch->calls) {
         return;
+    }
+
+    if (batch->turn.own.serial) {
+        ngx_queues_spool_ticket_release(&batch->turn.own);
     }
 
     next = &batch->entries[batch->nfinished];

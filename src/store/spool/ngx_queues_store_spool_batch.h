@@ -6,6 +6,7 @@
 
 
 #include "ngx_queues_store_spool_io.h"
+#include "ngx_queues_store_spool_ticket.h"
 
 
 typedef enum {
@@ -42,7 +43,8 @@ struct ngx_queues_replay_batch_s {
     ngx_uint_t                       n;
     ngx_uint_t                       nfinished; /* before the first pending */
 
-    ngx_queue_t                      sequence;  /* of its FIFO sends */
+    ngx_queue_t                      order;     /* of its FIFO sends */
+    ngx_queues_spool_turn_t          turn;      /* of the last call */
     ngx_uint_t                       calls;
     void                           (*done)(void *data);
     void                            *data;

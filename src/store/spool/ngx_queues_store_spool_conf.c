@@ -326,16 +326,52 @@ ngx_queues_spool_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 }
 
 
+/* Without the mutex, which a dead worker may hold. */
+
+static void
+ngx_queues_spool_report_left(ngx_cycle_t *cycle, ngx_queues_spool_conf_t *old,
+    ngx_queues_spool_state_t *state)
+{
+    int64_t n = state->tallies[NGX_QUEUES_SPOOL_NEW].files
+                + state->tallies[NGX_QUEUES_SPOOL_REJECTED].files;
+
+    if (n) {
+        ngx_log_error(NGX_LOG_ERR, cycle->log, 0,
+                      "\"%V/%s\" still has accepted requests (%L), which nothing "
+                      "replays now: restore \"queues_spool %V\", or copy the "
+                      "folder into a spool that is in use",
+                      &old->path, state->name, n, &old->path);
+    }
+}
+
+
 void
 ngx_queues_spool_prepare(ngx_cycle_t *cycle)
 {
-    ngx_queues_conf_main_t  *qmcf;
+    ngx_uint_t                  i;
+    ngx_queues_conf_main_t     *qmcf;
+    ngx_queues_spool_conf_t    *spool, *old;
+    ngx_queues_spool_folder_t  *folder;
 
-    qmcf = ngx_http_cycle_get_module_main_conf(cycle, ngx_queues_module);
+    qmcf = ngx_queues_conf_of_cycle(cycle->old_cycle);
+    old = qmcf ? qmcf->spool : NULL;
 
-    if (qmcf && qmcf->spool) {
-        ngx_queues_files_set_owner(cycle, (char *) qmcf->spool->path.data,
-                                   "spool");
+    qmcf = ngx_queues_conf_of_cycle(cycle);
+    spool = qmcf ? qmcf->spool : NULL;
+
+    if (old && !(spool && ngx_queues_text_equal(&spool->path, &old->path))) {
+
+        for (folder = old->folders; folder; folder = folder->next) {
+            ngx_queues_spool_report_left(cycle, old, folder->state);
+        }
+
+        for (i = 0; i < old->orphans->n; i++) {
+            ngx_queues_spool_report_left(cycle, old, &old->orphans->states[i]);
+        }
+    }
+
+    if (spool) {
+        ngx_queues_files_set_owner(cycle, (char *) spool->path.data, "spool");
     }
 }
 

@@ -20,7 +20,7 @@
 /* further ones are replayed too, but have no metrics */
 #define NGX_QUEUES_SPOOL_ORPHANS     1024
 
-/* ms for which a new request waits for the end of a replay */
+/* ms that a new request waits at most for the end of a replay */
 #define NGX_QUEUES_SPOOL_YIELD       1000
 
 /* ms between a worker's checks of the shared state while requests wait */
@@ -67,6 +67,9 @@ typedef struct {
 typedef struct {
     ngx_uint_t                    is_listed;
     ngx_queues_spool_stuck_t      stuck;
+
+    /* the last file that was sent, until it has been moved; or 0 */
+    uint64_t                      unsettled;
 
     /* the next file: the time in its name (0: none), and when it was seen */
     time_t                        oldest;
@@ -125,6 +128,7 @@ struct ngx_queues_spool_folder_s {
     ngx_queue_t                   held;         /* requests that wait */
     ngx_event_t                   poll;
     ngx_queues_spool_queue_t      writes;
+    ngx_uint_t                    overdue;      /* so further writes fail */
     time_t                        synced;       /* its entry in the directory */
 };
 

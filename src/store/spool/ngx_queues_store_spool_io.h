@@ -14,6 +14,10 @@
 #define NGX_QUEUES_SPOOL_AT_MAX_SIZE   (-3)
 #define NGX_QUEUES_SPOOL_TIMED_OUT     (-4)
 
+/* the worker is at fault, and probably not for long */
+#define ngx_queues_spool_is_shortage(err)                                     \
+    ((err) == NGX_ENOMEM || (err) == NGX_EMFILE || (err) == NGX_ENFILE)
+
 #define NGX_QUEUES_SPOOL_ERROR_MAX     128
 
 /* of a place within the directory */

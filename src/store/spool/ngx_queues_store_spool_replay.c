@@ -3,21 +3,12 @@
 #include "../../stat/ngx_queues_stat_metrics.h"
 
 
-#define NGX_QUEUES_REPLAY_BATCH         64      /* files */
-#define NGX_QUEUES_REPLAY_NEARLY_DONE   256
-
-/* all in ms */
+/* both in ms */
 #define NGX_QUEUES_REPLAY_BACKOFF       8
-#define NGX_QUEUES_REPLAY_PAUSE         250
 #define NGX_QUEUES_REPLAY_RELIST        2000
 
 /* so many files add 1 ms to that, which keeps the listings' cost constant */
 #define NGX_QUEUES_REPLAY_FILES_PER_MS  10
-
-#define NGX_QUEUES_REPLAY_LOG_PAUSE     10      /* seconds */
-
-#define ngx_queues_replay_is_first(replay)                                    \
-    ((replay)->place == NGX_QUEUES_SPOOL_NEW)
 
 /* after a reload, the shared state is the new worker's */
 #define ngx_queues_replay_must_stop()                                         \
@@ -35,68 +26,6 @@ ngx_queues_replay_drop_listing(ngx_queues_replay_t *replay)
     replay->listing.files = NULL;
     replay->listing.n = 0;
     replay->position = 0;
-}
-
-
-/* A kept file is in Redis, so it has an age only if that cannot be confirmed. */
-
-static void
-ngx_queues_replay_publish_age(ngx_queues_replay_t *replay)
-{
-    uint64_t  sequence;
-
-    if (replay->position == replay->listing.n
-        || !(ngx_queues_replay_is_first(replay) || replay->obstacle))
-    {
-        if (!replay->listing.has_more || !ngx_queues_replay_is_first(replay)) {
-            replay->progress->oldest = 0;
-        }
-
-        return;
-    }
-
-    sequence = replay->listing.files[replay->position].sequence;
-
-    if (replay->progress->oldest == 0 || sequence > replay->progress->seen_up_to) {
-        replay->progress->seen = ngx_current_msec;
-        replay->progress->seen_up_to = replay->listing.newest;
-    }
-
-    replay->progress->oldest = (time_t) ngx_max(sequence / 1000000, 1);
-}
-
-
-/* Lets new requests go to Redis, unless a file was written since the listing. */
-
-static void
-ngx_queues_replay_drained(ngx_queues_replay_t *replay)
-{
-    ngx_queues_spool_state_t *state = replay->state;
-
-    if (state->drained != replay->written && state->written == replay->written) {
-        ngx_log_error(NGX_LOG_NOTICE, ngx_cycle->log, 0,
-                      "the spool of \"%s\" has been replayed", state->name);
-
-        replay->logged = NULL;
-    }
-
-    state->limit = NGX_QUEUES_STORE_OK;
-    state->drained = replay->written;
-}
-
-
-static void
-ngx_queues_replay_count(ngx_queues_replay_t *replay,
-    ngx_queues_spool_place_e destination)
-{
-    if (destination == NGX_QUEUES_SPOOL_REJECTED) {
-        ngx_queues_stat_add(spool[NGX_QUEUES_STAT_SPOOL_REJECTED], 1);
-
-    } else if (destination == NGX_QUEUES_SPOOL_KEPT) {
-        ngx_queues_stat_add(spool[ngx_queues_replay_is_first(replay)
-                                  ? NGX_QUEUES_STAT_SPOOL_REPLAYED
-                                  : NGX_QUEUES_STAT_SPOOL_RESTORED], 1);
-    }
 }
 
 
@@ -118,12 +47,18 @@ ngx_queues_replay_task_failed(ngx_queues_replay_t *replay)
     replay->failure = replay->err == NGX_ENOENT ? 0 : replay->err;
     replay->list_at = ngx_current_msec;
 
-    if (ngx_queues_replay_is_first(replay)) {
+    /* new requests wait for the first listing only if it may still succeed */
+
+    if (ngx_queues_replay_is_first(replay)
+        && !ngx_queues_spool_is_shortage(replay->err))
+    {
         replay->state->is_open = 1;
     }
 
     ngx_queues_replay_batch_free(&replay->batch);
-    ngx_add_timer(&replay->timer, NGX_QUEUES_REPLAY_RELIST);
+    ngx_add_timer(&replay->timer, replay->state->is_open
+                                  ? NGX_QUEUES_REPLAY_RELIST
+                                  : NGX_QUEUES_REPLAY_PAUSE);
 
     return 1;
 }
@@ -311,11 +246,18 @@ ngx_queues_replay_read_done(void *data)
 {
     ngx_queues_replay_t *replay = data;
 
+    uint64_t  last;
+
     if (ngx_queues_replay_task_failed(replay)) {
         return;
     }
 
     if (replay->batch.n) {
+        last = replay->batch.entries[replay->batch.n - 1].file.sequence;
+
+        replay->doubtful = replay->progress->unsettled;
+        replay->progress->unsettled = ngx_max(replay->doubtful, last);
+
         ngx_queues_replay_batch_send(&replay->batch);
         return;
     }
@@ -336,7 +278,8 @@ ngx_queues_replay_destination(ngx_queues_replay_t *replay,
     }
 
     return (entry->outcome == NGX_QUEUES_REPLAY_KNOWN
-            && !ngx_queues_replay_is_first(replay))
+            && !ngx_queues_replay_is_first(replay)
+            && entry->file.sequence > replay->doubtful)
            ? NGX_QUEUES_SPOOL_DELETED : NGX_QUEUES_SPOOL_KEPT;
 }
 
@@ -389,8 +332,19 @@ ngx_queues_replay_moved(void *data)
         entry = &replay->batch.entries[i];
         to = ngx_queues_replay_destination(replay, entry);
 
+        if (entry->file.sequence >= replay->progress->unsettled
+            || replay->position == replay->listing.n)
+        {
+            replay->progress->unsettled = 0;
+        }
+
         if (entry->err == 0) {
-            ngx_queues_replay_count(replay, to);
+            if (ngx_queues_replay_is_first(replay)
+                || entry->outcome != NGX_QUEUES_REPLAY_KNOWN)
+            {
+                ngx_queues_replay_count(replay, to);
+            }
+
             ngx_queues_spool_count_move(replay->state, &entry->file,
                                         replay->place, to);
 
@@ -407,83 +361,6 @@ ngx_queues_replay_moved(void *data)
 
     } else {
         ngx_queues_replay_step(&replay->timer);
-    }
-}
-
-
-static void
-ngx_queues_replay_log(ngx_queues_replay_t *replay)
-{
-    u_char *folder = replay->state->name;
-
-    u_char                      name[NGX_QUEUES_SPOOL_NAME_LEN + 1];
-    ngx_uint_t                  i;
-    ngx_queues_replay_entry_t  *entry;
-
-    for (i = 0; i < replay->batch.nfinished; i++) {
-        entry = &replay->batch.entries[i];
-
-        if (entry->outcome == NGX_QUEUES_REPLAY_REJECTED) {
-            ngx_log_error(NGX_LOG_ERR, ngx_cycle->log, 0,
-                          "spooled request cannot be stored, and moves to "
-                          "\"%V/%s/rejected/%s\": %s%s%V",
-                          &ngx_queues_spool->path, folder,
-                          ngx_queues_spool_name_print(name, &entry->file),
-                          entry->reason, entry->detail.len ? ": " : "",
-                          &entry->detail);
-        }
-    }
-
-    if (replay->obstacle && replay->obstacle != replay->logged
-        && replay->backoff == NGX_QUEUES_REPLAY_PAUSE
-        && ngx_abs(ngx_time() - replay->logged_at) >= NGX_QUEUES_REPLAY_LOG_PAUSE)
-    {
-        replay->logged = replay->obstacle;
-        replay->logged_at = ngx_time();
-
-        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
-                      "the replay of \"%s\" waits: %s", folder, replay->obstacle);
-    }
-}
-
-
-/* Tells all workers what to do with new requests. */
-
-static void
-ngx_queues_replay_steer(ngx_queues_replay_t *replay)
-{
-    ngx_queues_spool_state_t *state = replay->state;
-
-    ngx_queues_replay_entry_t  *next;
-
-    /* room for a few requests does not end a limit, or the spool would grow */
-
-    if (replay->obstacle) {
-        next = &replay->batch.entries[replay->batch.nfinished];
-
-        /* it needs no lock: the last byte stays 0 */
-
-        if (next->limit) {
-            *ngx_snprintf(state->detail, sizeof(state->detail) - 1, "%V",
-                          &next->detail) = '\0';
-        }
-
-        state->limit = next->limit;
-
-    } else if (replay->unobstructed >= NGX_QUEUES_REPLAY_BATCH) {
-        state->limit = NGX_QUEUES_STORE_OK;
-    }
-
-    state->renewed = ngx_current_msec;
-    state->must_yield = replay->obstacle == NULL
-                        && (replay->is_behind
-                            || state->tallies[NGX_QUEUES_SPOOL_NEW].files
-                               <= NGX_QUEUES_REPLAY_NEARLY_DONE);
-
-    /* before the files move, because the disk may hang */
-
-    if (replay->position == replay->listing.n && !replay->listing.has_more) {
-        ngx_queues_replay_drained(replay);
     }
 }
 
@@ -583,7 +460,7 @@ ngx_queues_replay_start(ngx_queues_replay_t *replay,
     replay->batch_size = 1;
     replay->backoff = NGX_QUEUES_REPLAY_BACKOFF;
 
-    ngx_queue_init(&replay->batch.sequence);
+    ngx_queue_init(&replay->batch.order);
     ngx_queues_net_event_init(&replay->timer, ngx_queues_replay_step, replay,
                               ngx_cycle->log);
 

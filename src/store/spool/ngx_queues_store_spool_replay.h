@@ -12,6 +12,12 @@
 #include "ngx_queues_store_spool_batch.h"
 
 
+#define NGX_QUEUES_REPLAY_BATCH  64       /* files */
+#define NGX_QUEUES_REPLAY_PAUSE  250      /* ms; also the longest backoff */
+
+#define ngx_queues_replay_is_first(replay)                                    \
+    ((replay)->place == NGX_QUEUES_SPOOL_NEW)
+
 #define ngx_queues_spool_task_hangs(task)                                     \
     ((task)->is_running                                                       \
      && ngx_queues_spool_elapsed((task)->started)                             \
@@ -49,6 +55,9 @@ struct ngx_queues_replay_s {
     ngx_msec_t                    backoff;
     ngx_uint_t                    unobstructed; /* files since an obstacle */
 
+    /* up to this file, an earlier call may have only just stored a request */
+    uint64_t                      doubtful;
+
     /* the files when it was last not behind; 0 after an obstacle */
     int64_t                       fewest;
     ngx_uint_t                    is_behind;    /* their number is not falling */
@@ -64,6 +73,14 @@ struct ngx_queues_replay_s {
 void ngx_queues_replay_start(ngx_queues_replay_t *replay,
     ngx_queues_spool_state_t *state, ngx_queues_spool_place_e place,
     ngx_queues_spool_queue_t *queue);
+
+/* _progress.c */
+void ngx_queues_replay_count(ngx_queues_replay_t *replay,
+    ngx_queues_spool_place_e destination);
+void ngx_queues_replay_publish_age(ngx_queues_replay_t *replay);
+void ngx_queues_replay_drained(ngx_queues_replay_t *replay);
+void ngx_queues_replay_steer(ngx_queues_replay_t *replay);
+void ngx_queues_replay_log(ngx_queues_replay_t *replay);
 
 #pragma GCC visibility pop
 

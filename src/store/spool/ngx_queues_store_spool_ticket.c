@@ -73,6 +73,13 @@ ngx_queues_spool_ticket_issue(ngx_queues_spool_ticket_t *ticket)
 
 
 void
+ngx_queues_spool_ticket_advance(ngx_queues_spool_ticket_t *ticket)
+{
+    ticket->serial = ++ngx_queues_spool_issuer.serial;
+}
+
+
+void
 ngx_queues_spool_ticket_release(ngx_queues_spool_ticket_t *ticket)
 {
     uint64_t  *slot;
@@ -99,11 +106,12 @@ ngx_queues_spool_ticket_print(u_char *p, ngx_queues_spool_ticket_t *ticket)
 
 
 ngx_int_t
-ngx_queues_spool_call(ngx_queues_spool_record_t *record, ngx_uint_t is_replay,
-    ngx_queues_spool_ticket_t *predecessor, ngx_queues_store_done_pt done,
-    void *data)
+ngx_queues_spool_call(ngx_queues_spool_record_t *record,
+    ngx_queues_spool_turn_t *turn, ngx_queues_store_done_pt done, void *data)
 {
-    u_char                      *p, text[3 * NGX_QUEUES_SPOOL_TICKET_MAX];
+    ngx_uint_t is_replay = (turn != NULL);
+
+    u_char                      *p, text[4 * NGX_QUEUES_SPOOL_TICKET_MAX];
     time_t                       offset;
     int64_t                      arrived, age;
     ngx_time_t                  *now;
@@ -124,8 +132,13 @@ ngx_queues_spool_call(ngx_queues_spool_record_t *record, ngx_uint_t is_replay,
     p = ngx_queues_spool_ticket_print(text, &record->ticket);
     p = ngx_sprintf(p, " %L%s", ngx_max(arrived, 0), is_replay ? " r" : "");
 
-    if (predecessor) {
-        p = ngx_queues_spool_ticket_print(p, predecessor);
+    if (turn && turn->previous.serial) {
+        p = ngx_queues_spool_ticket_print(p, &turn->previous);
+    }
+
+    if (turn && turn->own.serial) {
+        *p++ = ' ';
+        p = ngx_queues_spool_ticket_print(p, &turn->own);
     }
 
     send.ticket = (ngx_queues_store_ticket_t) { { p - text, text }, is_replay };
