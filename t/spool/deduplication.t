@@ -91,10 +91,11 @@ for my $hours (0, -2, 2) {
 }
 
 subtest 'a stalled Redis runs the first attempt hours late' => sub {
+    $spool->emptied($_) for @FOLDERS;
     $spool->quit;
     $spool->configure(http => $spool->{http} =~ s/queues_redis_timeout \K\w+/scaled(3) . 's'/er);
     start();
-    $spool->emptied($_) for @FOLDERS;
+    $spool->wait_for_connections;
 
     my $slots = tickets($redis);
 

@@ -65,6 +65,8 @@ subtest 'one call of a write hangs' => sub {
 
     is(outcomes($requests{$_}), 503, "@{ $CALLS{$_} }: 503") for @QUEUES;
     is(scalar $disk->held, scalar @QUEUES, 'each is in its call');
+    is($spool->post('/fsync', 'next'), 503, 'the next request gets 503');
+    is(scalar $disk->held, scalar @QUEUES, 'without waiting for the disk');
     ok(wait_for(sub { $spool->finding('spool_failing') =~ /did not respond in time/ }), 'spool_failing');
 
     $disk->release;
