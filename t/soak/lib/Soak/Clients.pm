@@ -57,11 +57,17 @@ sub start {
 
     $client->{http} = Soak::Http->new(%$client);
 
-    my $run = $role eq 'consumer' ? \&consume
-              : $flow->{kind} eq 'log' ? \&append : \&send_to_queue;
+    my $run = $self->program($role, $flow);
 
     eval { $run->($client); 1 } or print STDERR "$name: $@";
     POSIX::_exit($@ ? 1 : 0);
+}
+
+sub program {
+    my ($self, $role, $flow) = @_;
+
+    return $role eq 'consumer' ? \&consume
+           : $flow->{kind} eq 'log' ? \&append : \&send_to_queue;
 }
 
 sub stop {
