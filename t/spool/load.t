@@ -1,0 +1,60 @@
+#!/usr/bin/perl
+
+# While senders keep sending, the spool empties and their requests return to Redis, in order.
+
+use strict;
+use warnings;
+
+use FindBin;
+use lib "$FindBin::Bin/../soak/lib";
+
+use Test::More;
+
+use NgxQueues::Process 'temp_dir';
+use NgxQueues::RedisServer;
+use NgxQueues::Seed;
+use NgxQueues::SlowLink;
+use NgxQueues::Spool;
+use NgxQueues::Wait;
+
+use Soak::Webhooks;
+
+my %PATHS = (inbox => '/inbox', fifo => '/fifo', log => '/api/v1');
+my @flows = map { +{ name => $_, kind => $_, project => 'acme/shop', path => $PATHS{$_},
+                     folder => $_ eq 'log' ? '' : $_ } } sort keys %PATHS;
+
+my $redis = NgxQueues::RedisServer->new(port => 1);
+my $link = NgxQueues::SlowLink->new(to => $redis->port, rate => 1e9);
+my $spool = NgxQueues::Spool->new(redis => 0, http => 'queues_redis 127.0.0.1:' . $link->port . ';');
+my $webhooks = Soak::Webhooks->new(dir => temp_dir(), seed => seed(), rate => 40);
+
+$webhooks->start(sender => $_, $spool) for (@flows) x 4;
+wait_for { $webhooks->all_are(stored => @flows) } 60;
+
+$redis->command(qw/CONFIG SET maxmemory 1/);
+
+for my $flow (@flows) {
+    ok(wait_for(sub { $spool->unsent($flow->{folder}) > 100 && $webhooks->all_are(spooled => $flow) },
+                60), "$flow->{name}: more than one batch is spooled");
+}
+
+# New requests now arrive during every round trip, so a folder cannot empty by chance.
+
+$link->call(set => delay => 0.05);
+$redis->command(qw/CONFIG SET maxmemory 0/);
+
+ok(wait_for(sub { $webhooks->all_are(stored => @flows) }, 60), 'every sender returns to Redis');
+
+$link->call(set => delay => 0);
+
+ok($spool->emptied($_->{folder}), "$_->{name}: the folder empties under load") for @flows;
+
+$webhooks->stop('sender');
+$webhooks->receive_all($_, $spool) for @flows;
+
+is_deeply([$webhooks->problems], [], 'no request is rejected, lost, doubled or reordered');
+
+$spool->finish;
+is_deeply([$redis->check], [], 'the data in Redis is consistent');
+
+done_testing;
