@@ -475,7 +475,8 @@ soak: install-test $(MODULE) queuectl
 	    && t/soak/bad_messages && t/soak/backlog && t/soak/replies \
 	    && SOAK_WEBHOOKS=$${SOAK_WEBHOOKS:-400000} perl t/soak/mounts.t \
 	    && SOAK_GATE_ROUNDS=$${SOAK_GATE_ROUNDS:-10} perl t/soak/gates.t \
-	    && t/soak/topology cluster \
+	    && t/soak/spool standalone && t/soak/spool sentinel \
+	    && t/soak/spool cluster && t/soak/topology cluster \
 	    && t/soak/topology reshard && t/soak/topology sentinel \
 	    && REDIS_SERVER=$$(t/tools/newer_redis '$(BUILD)') && export REDIS_SERVER \
 	    && t/soak/topology cluster && t/soak/topology sentinel
