@@ -11,6 +11,7 @@ use lib "$FindBin::Bin/../soak/lib";
 use Test::More;
 
 use NgxQueues::Process 'temp_dir';
+use NgxQueues::Queue;
 use NgxQueues::RedisServer;
 use NgxQueues::Seed;
 use NgxQueues::SlowLink;
@@ -56,5 +57,27 @@ is_deeply([$webhooks->problems], [], 'no request is rejected, lost, doubled or r
 
 $spool->finish;
 is_deeply([$redis->check], [], 'the data in Redis is consistent');
+
+# A replay that syncs one backlog file at a time is slower than its senders, and never ends.
+
+subtest 'a FIFO queue with queues_backlog' => sub {
+    my $packing = NgxQueues::Spool->new(http => 'queues_backlog_path %%DIR%%/backlog min_free=0;'
+                                                . 'queues_backlog acme/shop disk after=0;');
+    my @bodies = map { "event$_ " x ($_ % 50 ? 100 : 1) } 1 .. 200;
+
+    NgxQueues::Queue->existing($packing, 'acme/shop', 'fifo');
+    $packing->redis->shutdown;
+    $packing->post('/fifo', $_) for @bodies;
+    $packing->redis->start;
+    $packing->replayed('fifo');
+
+    cmp_ok($packing->redis->calls('fcall'), '<', 1.5 * @bodies,
+           'a request does not take two round trips of its own');
+    is(scalar(() = glob $packing->dir . '/backlog/acme/shop/*/*'),
+       scalar(grep { length > 512 } @bodies), 'each large one has one backlog file');
+    is_deeply([$packing->bodies('fifo')], \@bodies, 'all are in order');
+
+    $packing->finish;
+};
 
 done_testing;
