@@ -228,7 +228,8 @@ sub arguments {
     my $n = 0;
     my @cpu = map { 'cpu=nginx' . $n++ . ":$_" } $server->worker_pids;
 
-    return ("port=" . $server->port, @cpu, 'cpu=redis:' . $redis->pid,
+    return ("port=" . $server->port, @cpu,
+            $redis->running ? 'cpu=redis:' . $redis->pid : (),
             map { "$_=$options{$_}" } sort keys %options);
 }
 
