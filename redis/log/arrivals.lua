@@ -2,6 +2,7 @@
 -- stores it much later, the index of ids therefore has that time too:
 --
 --     "@PARTITION:OFFSET" → ms
+--     "#PARTITION:OFFSET" → the same for the BLOCK offsets from there on, to save memory
 --
 -- The index finds only an id's last message.  If that one arrived before an earlier
 -- message with its id, it takes over that time, so that the open window remains.
@@ -11,10 +12,22 @@ local Lib = require('lib.lib')
 local Convert, Log = require('log.convert'), require('log.log')
 
 local LATE = 1000           -- ms from which an arrival is stored
+local BLOCK = 8
 
 
 local function field(partition, offset)
     return '@' .. partition.l .. ':' .. Lib.text(offset)
+end
+
+
+local function block_field(partition, offset)
+    return '#' .. partition.l .. ':' .. Lib.text(offset - offset % BLOCK)
+end
+
+
+local function add(entries, name, time)
+    entries[entries.n + 1], entries[entries.n + 2] = name, Lib.text(time)
+    entries.n = entries.n + 2
 end
 
 
@@ -28,9 +41,18 @@ function Arrivals.record(log, append, start, timestamp)
 
     for position = append.flat + 1, append.flat + append.n do
         if not (log.dup and log.dup[position]) then
-            entries[entries.n + 1] = field(append.lane, offset)
-            entries[entries.n + 2] = Lib.text(later[position] or append.arrived)
-            entries.n, offset = entries.n + 2, offset + 1
+            local first = offset - offset % BLOCK
+            local is_in_block = first >= start and first + BLOCK <= append.lane.next
+
+            if is_in_block and offset == first then
+                add(entries, block_field(append.lane, offset), append.arrived)
+            end
+
+            if later[position] or not is_in_block then
+                add(entries, field(append.lane, offset), later[position] or append.arrived)
+            end
+
+            offset = offset + 1
         end
     end
 end
@@ -46,6 +68,7 @@ function Arrivals.within_window(log)
             if log.offsets[position] then
                 positions[#positions + 1] = position
                 fields[#fields + 1] = field(append.lane, log.offsets[position])
+                fields[#fields + 1] = block_field(append.lane, log.offsets[position])
                 arrivals[#arrivals + 1] = append.arrived or log.c.now
             end
         end
@@ -53,9 +76,10 @@ function Arrivals.within_window(log)
 
     for window = log.iw - log.ip, log.iw do
         local key = log.p.index .. ':' .. Convert.digits[window]
+        local values = Log.many('HMGET', key, fields, #fields)
 
-        for number, time in ipairs(Log.many('HMGET', key, fields, #fields)) do
-            times[number] = tonumber(time) or times[number]
+        for number = 1, #positions do
+            times[number] = tonumber(values[2 * number - 1] or values[2 * number]) or times[number]
         end
     end
 

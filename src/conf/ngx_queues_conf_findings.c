@@ -21,7 +21,8 @@ const ngx_queues_check_t  ngx_queues_checks[NGX_QUEUES_NCHECKS] = {
 
     [NGX_QUEUES_CHECK_UNAVAILABLE] = {
         ngx_string("unavailable"), NGX_QUEUES_LEVEL_ERROR,
-        "Redis is unavailable, so requests for its projects get 503",
+        "Redis is unavailable, so requests for its projects get 503 unless they "
+        "are spooled",
         "correct the cause; the error logs of nginx and Redis have the details" },
 
     [NGX_QUEUES_CHECK_SENDS_PAUSED] = {

@@ -137,6 +137,14 @@ subtest 'more than 256 inboxes' => sub {
               'they are replayed, even if nginx.conf names none');
 };
 
+subtest 'a whole spool is copied into the directory' => sub {
+    mkdir $spool->path . '/spool';
+    ok(wait_for(sub { $spool->finding('spool_failing') =~ /is not replayed/ }), 'spool_failing');
+
+    rmdir $spool->path . '/spool';
+    ok(wait_for(sub { !$spool->finding('spool_failing') }), 'until it is removed');
+};
+
 subtest 'no location of the module is left' => sub {
     $spool->redis->shutdown;
     $spool->post('/inbox', 'last');

@@ -39,7 +39,7 @@ for my $flow (@flows) {
                 60), "$flow->{name}: more than one batch is spooled");
 }
 
-# New requests now arrive during every round trip, so a folder cannot empty by chance.
+# New requests now arrive during every round trip, so a folder cannot empty between two of them.
 
 $link->call(set => delay => 0.05);
 $redis->command(qw/CONFIG SET maxmemory 0/);
@@ -78,6 +78,36 @@ subtest 'a FIFO queue with queues_backlog' => sub {
     is_deeply([$packing->bodies('fifo')], \@bodies, 'all are in order');
 
     $packing->finish;
+};
+
+subtest 'and with max_backlog' => sub {
+    my $limited = NgxQueues::Spool->new(http => <<'END', server => <<'END');
+queues_backlog_path %%DIR%%/backlog min_free=0;
+queues_backlog acme/shop disk after=0;
+queues_queue acme/shop/ordered fifo max_backlog=8;
+queues_queue acme/shop/standard max_backlog=8;
+END
+location = /ordered { queues_enqueue acme/shop/ordered group_id=g; }
+location = /standard { queues_enqueue acme/shop/standard; }
+END
+    my $files = sub { scalar(() = glob $limited->dir . '/backlog/acme/shop/*/*') };
+
+    for my $case ([ordered => 9, 'files that were out of turn are removed'],
+                  [standard => 15, 'batches of 1, 2, 4 and 8 waste few files'])
+    {
+        my ($name, $most, $test) = @$case;
+        my $before = $files->();
+
+        NgxQueues::Queue->existing($limited, 'acme/shop', $name);
+        $limited->redis->shutdown;
+        $limited->post("/$name", "event$_ " x 100) for 1 .. 40;
+        $limited->redis->start;
+        wait_for { $limited->post("/$name", 'small') eq '503' };
+
+        ok(wait_for(sub { $files->() - $before <= $most }), $test);
+    }
+
+    $limited->finish;
 };
 
 done_testing;

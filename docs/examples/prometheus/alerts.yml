@@ -118,7 +118,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot reach Redis"
-          description: "Clients get 503. Check the nginx error log, the Redis log and INFO. See docs/troubleshooting.md#503-responses."
+          description: "Requests get 503 unless they are spooled. Check the nginx error log, the Redis log and INFO. See docs/troubleshooting.md#503-responses."
 
       - alert: QueuesRedisLinkDown
         expr: queues_redis_links < on (job, instance) group_left queues_workers
@@ -136,7 +136,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot reach Redis shard {{ $labels.shard }}"
-          description: "The projects on this shard get 503. See docs/troubleshooting.md#503-responses."
+          description: "Requests for this shard's projects get 503 unless they are spooled. See docs/troubleshooting.md#503-responses."
 
       - alert: QueuesDeclarationFailing
         expr: queues_declarations_failing > 0

@@ -205,7 +205,7 @@ tests:
               instance: b
             exp_annotations:
               summary: b cannot reach Redis
-              description: "Clients get 503. Check the nginx error log, the Redis log and INFO. See docs/troubleshooting.md#503-responses."
+              description: "Requests get 503 unless they are spooled. Check the nginx error log, the Redis log and INFO. See docs/troubleshooting.md#503-responses."
 
   - name: one of two workers hears no hints
     interval: 1m
@@ -433,7 +433,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a, shard: "r2:6379", kind: commands }
             exp_annotations:
               summary: a cannot reach Redis shard r2:6379
-              description: "The projects on this shard get 503. See docs/troubleshooting.md#503-responses."
+              description: "Requests for this shard's projects get 503 unless they are spooled. See docs/troubleshooting.md#503-responses."
 
   - name: a project nears its memory limit
     interval: 1m

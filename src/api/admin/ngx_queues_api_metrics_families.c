@@ -160,7 +160,8 @@ const ngx_queues_api_family_t
         "listed."),
 
     ngx_queues_family(SPOOL_BYTES, gauge, "queues_spool_bytes", "folder",
-        "Size of a spool folder in 4 KiB blocks, which `max_size` limits."),
+        "Size of a spool folder, which `max_size` limits. Each file is rounded "
+        "up to 4 KiB."),
 
     ngx_queues_family(SPOOL_OLDEST, gauge, "queues_spool_oldest_age_seconds",
         "folder",

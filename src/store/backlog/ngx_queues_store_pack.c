@@ -124,6 +124,7 @@ ngx_queues_pack_fail(ngx_queues_pack_t *pack)
     ngx_queues_store_result_t  result = {
         .code = NGX_QUEUES_STORE_UNAVAILABLE,
         .reason = "the message could not be packed",
+        .transient = 1,
         .root = &pack->plain.root
     };
 
@@ -516,9 +517,15 @@ ngx_queues_pack_done(void *data, ngx_queues_store_result_t *result)
             ngx_queues_pack_count(pack, result->reply);
         }
 
-    } else if (result->code != NGX_QUEUES_STORE_OUT_OF_TURN
-               && result->code != NGX_QUEUES_STORE_SPOOLED)
-    {
+    } else if (result->code == NGX_QUEUES_STORE_OUT_OF_TURN) {
+
+        /* Redis has not counted its files toward max_size */
+
+        if (pack->files) {
+            ngx_queues_pack_discard(pack);
+        }
+
+    } else if (result->code != NGX_QUEUES_STORE_SPOOLED) {
         ngx_queues_permit_forget(&pack->permit);
     }
 

@@ -124,8 +124,8 @@ struct ngx_queues_store_result_s {
                                                  memory */
     ngx_uint_t                    reserve;    /* unavailable: what is left of
                                                  it is for other senders */
-    unsigned                      transient:1;  /* unavailable: Redis is at fault,
-                                                   not the request or its data */
+    unsigned                      transient:1;  /* unavailable: the request and
+                                                   its queue are not at fault */
     unsigned                      never_fits:1;  /* project limit: consumers
                                                     cannot make room */
     unsigned                      unsent:1;   /* unavailable: there was no

@@ -471,7 +471,8 @@ ngx_queues_spool_start(ngx_queues_spool_folder_t *folder,
 
     ngx_str_set(&request->result.detail,
                 "Earlier requests are still in this node's spool, which cannot "
-                "take this one. Retry the request.");
+                "take this one: it exceeds a limit, it is a transaction, or the "
+                "disk has failed. Retry the request.");
 
     if (record && ngx_queues_spool_copy(request, record) != NGX_OK) {
         ngx_destroy_pool(pool);

@@ -42,6 +42,10 @@ ngx_queues_spool_error(u_char *buf, ngx_err_t err)
     case NGX_QUEUES_SPOOL_TIMED_OUT:
         return "the disk did not respond in time";
 
+    case NGX_QUEUES_SPOOL_NESTED:
+        return "it contains a directory of its own name, which is not "
+               "replayed; copy that one's folders up, and remove it";
+
     default:
         *ngx_strerror(err, buf, NGX_QUEUES_SPOOL_ERROR_MAX - 1) = '\0';
         return (char *) buf;

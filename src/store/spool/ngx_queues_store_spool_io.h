@@ -13,6 +13,7 @@
 #define NGX_QUEUES_SPOOL_FEW_INODES    (-2)
 #define NGX_QUEUES_SPOOL_AT_MAX_SIZE   (-3)
 #define NGX_QUEUES_SPOOL_TIMED_OUT     (-4)
+#define NGX_QUEUES_SPOOL_NESTED        (-5)
 
 /* the worker is at fault, and probably not for long */
 #define ngx_queues_spool_is_shortage(err)                                     \

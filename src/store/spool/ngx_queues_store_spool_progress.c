@@ -60,7 +60,7 @@ ngx_queues_replay_drained(ngx_queues_replay_t *replay)
     ngx_queues_spool_state_t *state = replay->state;
 
     if (state->drained != replay->written && state->written == replay->written) {
-        ngx_log_error(NGX_LOG_NOTICE, ngx_cycle->log, 0,
+        ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
                       "the spool of \"%s\" has been replayed", state->name);
 
         replay->logged = NULL;

@@ -384,8 +384,8 @@ ngx_queues_replay_sent(void *data)
 
     /* a request to pack ends a batch, so the size follows the successes */
 
-    replay->batch_size = ngx_min(is_complete ? 2 * replay->batch_size : n + 1,
-                                 NGX_QUEUES_REPLAY_BATCH);
+    replay->batch_size = is_complete ? 2 * replay->batch_size : n + 1;
+    replay->batch_size = ngx_min(replay->batch_size, NGX_QUEUES_REPLAY_BATCH);
     replay->backoff = n ? NGX_QUEUES_REPLAY_BACKOFF
                         : ngx_min(2 * replay->backoff, NGX_QUEUES_REPLAY_PAUSE);
 

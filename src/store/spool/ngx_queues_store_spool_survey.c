@@ -135,6 +135,16 @@ ngx_queues_spool_survey_work(void *data)
     survey->err = faccessat(dirfd(dir), ".", W_OK, 0) == -1
                   ? ngx_errno : ngx_queues_spool_check_space(dirfd(dir));
 
+    /* rsync without a trailing slash puts a retired node's files there */
+
+    name = (u_char *) strrchr((char *) ngx_queues_spool->path.data, '/');
+
+    if (name && name[1] != '.'
+        && fstatat(dirfd(dir), (char *) name + 1, &info, 0) == 0)
+    {
+        survey->err = NGX_QUEUES_SPOOL_NESTED;
+    }
+
     for (ngx_set_errno(0);
          survey->nfound < NGX_QUEUES_SPOOL_FOUND && (entry = readdir(dir));
          ngx_set_errno(0))

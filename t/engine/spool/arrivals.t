@@ -173,4 +173,19 @@ for my $name (sort keys %BATCHES) {
     };
 }
 
+subtest 'a large late push shares its arrival times' => sub {
+    my @ids = map { sprintf 'id%03d', $_ } 1 .. 200;
+    my $fields = sub { map { @{ $r->call('HKEYS', $_) } } @{ $r->call(qw/KEYS *:li:*/) } };
+
+    log_configure('large', dedup => $WINDOW);
+
+    my $before = $fields->();
+
+    f('log_push_once', pushes(['large', 'p', @ids]), sprintf 'f:1:1 %d r', now_ms() - 1000 * $HOUR);
+    cmp_ok($fields->() - $before, '<', 50, 'in few fields');
+
+    f('log_push', pushes(['large', 'p', @ids]));
+    is(ids(log_pop('large', batch => 500)), "@ids @ids", 'which cover each message');
+};
+
 done_testing;
