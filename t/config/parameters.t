@@ -44,6 +44,7 @@ my %starts = (
     api_sqs => ['queues_sqs_api o/p'],
     conf_project_limit => ['queues_project_limit o/p'],
     conf_backlog => ['queues_backlog o/p disk', "queues_backlog_path $dir/files"],
+    store_spool_conf => ["queues_spool $dir/spool"],
     api_declared_conf => ['queues_queue o/p/other'],
     api_schedules_conf => ['queues_schedule s o/p/q'],
     api_gates_conf => ['queues_gate o/p/g', 'queues_wait o/p/g'],
