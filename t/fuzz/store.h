@@ -50,7 +50,7 @@ typedef struct {
     void                      *tell_data;
     ngx_uint_t                 durable;
     ngx_uint_t                 notes;     /* that something may be due */
-    ngx_uint_t                 limited;   /* the reply is PROJECTLIMIT */
+    ngx_uint_t                 limited;   /* the reply is a project limit */
     size_t                     sum;       /* of what was read */
 } fuzz_call_t;
 
@@ -693,13 +693,19 @@ fuzz_input(const uint8_t *data, size_t size, u_char *operation,
 /* The error needs a description.  A tab would begin a damage report instead. */
 
 static ngx_uint_t
-fuzz_is_project_limit(ngx_str_t *error)
+fuzz_has_code(ngx_str_t *error, const char *code)
 {
-    static const char  code[] = "PROJECTLIMIT ";
-
     return error->len > strlen(code)
            && memcmp(error->data, code, strlen(code)) == 0
            && error->data[strlen(code)] != '\t';
+}
+
+
+static ngx_uint_t
+fuzz_is_project_limit(ngx_str_t *error)
+{
+    return fuzz_has_code(error, "PROJECTLIMIT ")
+           || fuzz_has_code(error, "PROJECTCAP ");
 }
 
 
