@@ -100,10 +100,11 @@ subtest 'new requests go behind files' => sub {
 };
 
 subtest 'a large request waits in the middle of a batch' => sub {
-    my $filler = NgxQueues::Queue->new($spool, project => 'acme/shop');
+    my $filler = NgxQueues::Queue->new($spool, project => 'acme/shop', kind => 'fifo');
     my $large = 'x' x 250_000;
 
-    $filler->send('x' x 100_000) for 1 .. 8;
+    $filler->post('/messages', { messages => [{ body => 'x' x 100_000, groupId => 'g',
+                                                deduplicationId => "d$_" }] }) for 1 .. 8;
     $redis->shutdown;
     is(post_each($spool, ['fifo', ''], 1 .. 9, $large, 11 .. 20), 'spooled', 'an outage');
     $redis->start;
