@@ -22,7 +22,7 @@ my %env = (QUEUES_URL => $server->url, QUEUES_KEY => $server->key, QUEUES_PROJEC
 
 symlink "$top/src/clients/node", "$dir/ngx-queues" or die "symlink: $!\n";
 
-for my $name (qw/basics lifecycle bullmq sends/) {
+for my $name (qw/basics lifecycle copied_adapter sends/) {
     my $out = "$dir/$name.out";
     my $pid = spawn({ out => $out, env => \%env }, 'node', '--test-reporter=tap',
                     "$top/t/packages/node/$name.mjs");

@@ -30,6 +30,11 @@ class Job {
   get signal() {
     return this.#delivery.controller.signal
   }
+
+  /** For ngx-queues/bullmq. @param {Job} job */
+  static deliveryOf(job) {
+    return job.#delivery
+  }
 }
 
 /** For the log. The sender chooses the name, so its control characters are escaped. @param {import("..").Job} job */

@@ -77,4 +77,4 @@ const withSendOptions = ({ run, attempts, delaysSeconds, timeoutSeconds }, { att
   timeoutSeconds: decodeCount(attributes["job.timeoutSeconds"], MAX_DELAY_SECONDS) ?? timeoutSeconds,
 })
 
-module.exports = { encodeJob, encodeKey, encodeValue, jobName, withSendOptions }
+module.exports = { MAX_RETRY_DELAYS, encodeJob, encodeKey, encodeValue, jobName, withSendOptions }

@@ -4,7 +4,7 @@
 
 const { performance } = require("node:perf_hooks")
 const { failedWith, isTemporary, isUncertain } = require("./errors")
-const { MAX_BATCH, batchBody } = require("./limits")
+const { batchBody } = require("./limits")
 const { shared } = require("./shared")
 
 /** @import { SendResult } from ".." */
@@ -16,13 +16,11 @@ const { shared } = require("./shared")
  * @property {string} json
  * @property {number} bytes
  * @property {number} calledAt
+ * @property {number} maxSends How many sends its request may have.
  * @property {Ended} [after] The previous call of its sequence.
  * @property {(result: SendResult) => void} resolve
  * @property {(error: unknown) => void} reject
  */
-
-// By default, nginx writes a larger body to a temporary file.
-const MAX_COMBINED_BYTES = 8000
 
 /** @type {Map<string, Batch>} By the sender's identity: a batch that has not started, and waits for no other call. */
 const openBatches = shared("openBatches", new Map())
@@ -36,22 +34,28 @@ class Batch {
   #sender
   #sends
   #bytes
+  #maxSends
   #isOpen = true
   #mayBeStored = false
 
   /** @param {Sender} sender @param {Send} first */
   constructor(sender, first) {
     this.calledAt = first.calledAt
+    this.retryMs = sender.limits.retryMs
     this.#sender = sender
     this.#sends = [first]
     this.#bytes = first.bytes
+    this.#maxSends = first.maxSends
     this.#run(first.after)
   }
 
   /** Returns whether the send fits. @param {Sender} sender @param {Send} send */
   join(sender, send) {
     if (!this.#isOpen || sender.identity !== this.#sender.identity) return false
-    if (this.#sends.length === MAX_BATCH || this.#bytes + send.bytes > MAX_COMBINED_BYTES) return false
+    const maxSends = Math.min(this.#maxSends, send.maxSends)
+    if (this.#sends.length >= maxSends || this.#bytes + send.bytes > sender.limits.bytes) return false
+    if (send.calledAt - this.#sends[0].calledAt > sender.limits.ageMs) return false
+    this.#maxSends = maxSends
     this.calledAt = send.calledAt
     this.#sends.push(send)
     this.#bytes += send.bytes
@@ -77,7 +81,7 @@ class Batch {
   async #run(after) {
     if (after) this.followsFailure = await after
     try {
-      const results = await this.#sender.post(() => this.#encode(), { call: this })
+      const results = await this.#sender.post(() => this.#encode(), { call: this, maxMessages: this.#maxSends })
       this.#sends.forEach(({ resolve }, index) => resolve(results[index]))
     } catch (error) {
       this.#close()
@@ -106,11 +110,11 @@ function setLastCall(sequence, ended, batch) {
 }
 
 /** @param {Sender} sender @param {string} json @param {string} [sequence] @returns {Promise<SendResult>} */
-function sendInOrder(sender, json, sequence) {
+function sendInOrder(sender, json, sequence, maxSends = sender.limits.sends) {
   const previous = lastCalls.get(sequence)
   let batch = previous ? previous.batch : openBatches.get(sender.identity)
   const result = new Promise((resolve, reject) => {
-    const send = { json, bytes: Buffer.byteLength(json), calledAt: performance.now(), after: previous?.ended, resolve, reject }
+    const send = { json, bytes: Buffer.byteLength(json), calledAt: performance.now(), maxSends, after: previous?.ended, resolve, reject }
     if (batch?.join(sender, send)) return
     batch = new Batch(sender, send)
     if (!previous) openBatches.set(sender.identity, batch)

@@ -1,11 +1,11 @@
-// docs/examples/bullmq.cjs
+// The BullMQ adapter that users copied from version 0.7.0 keeps working.
 
 import assert from "node:assert/strict"
 import { randomUUID } from "node:crypto"
 import { once } from "node:events"
 import { describe, it } from "node:test"
 import { setTimeout as sleep } from "node:timers/promises"
-import { Queue, Worker } from "../../../docs/examples/bullmq.cjs"
+import { Queue, Worker } from "../../data/bullmq-0.7.0.cjs"
 import { Queue as PackageQueue, until } from "./helpers.mjs"
 
 function setUp(test, processor, queueOptions, workerOptions) {

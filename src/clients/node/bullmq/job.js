@@ -1,0 +1,102 @@
+"use strict"
+
+const { parseJson } = require("../lib/connection")
+const { jobName } = require("../lib/message")
+const { Store } = require("./store")
+const { defineMethod, rejectMembers, unsupported, warnOnce } = require("./unsupported")
+
+/** @param {string | null | undefined} timestamp */
+const parseTime = (timestamp) => timestamp ? Date.parse(timestamp) : undefined
+
+class Job {
+  #store
+  #messageId
+  #onProgress
+
+  /** @param {Store} store @param {import("./store").Message} message @param {(progress: unknown) => void} [onProgress] */
+  constructor(store, message, onProgress) {
+    if (!(store instanceof Store)) throw unsupported("new Job()")
+    const { messageId, attributes, data = parseJson(message.body), type } = message
+    const jobId = attributes["bullmq.jobId"]
+    this.#store = store
+    this.#messageId = messageId
+    this.#onProgress = onProgress
+    this.id = jobId ?? messageId
+    this.name = jobName({ attributes })
+    this.data = data
+    this.queueName = store.name
+    this.prefix = store.prefix
+    this.queueQualifiedName = `${store.prefix}:${store.name}`
+    this.opts = { ...parseJson(attributes["bullmq.opts"]), ...jobId && { jobId }, attempts: Number(attributes["job.attempts"] ?? 1) }
+    this.delay = !type || type === "delayed" ? this.opts.delay ?? 0 : 0
+    this.priority = this.opts.priority ?? 0
+    this.deduplicationId = this.opts.deduplication?.id
+    this.repeatJobKey = attributes["bullmq.scheduler"] ?? attributes["ezgh.schedule"]
+    this.progress = message.progress ?? 0
+    this.returnvalue = parseJson(message.reply?.body) ?? null
+    /** @type {(string | undefined)[]} */
+    this.stacktrace = message.stack ? [message.stack] : []
+    // The id starts with the time in milliseconds, while sentAt has whole seconds.
+    this.timestamp = parseInt(messageId.slice(0, 8) + messageId.slice(9, 13), 16) || Date.now()
+    this.processedOn = parseTime(message.firstReceivedAt)
+    this.finishedOn = parseTime(attributes["ezgh.deadLetteredAt"] ?? message.finishedAt)
+    this.attemptsStarted = Number((type === "failed" ? attributes["ezgh.deadLetterReceiveCount"] : message.receiveCount) ?? 0)
+    // A crash gives a job one more receive than its attempts.
+    this.attemptsMade = Math.min(this.attemptsStarted, this.opts.attempts) - (type === "active" ? 1 : 0)
+    this.failedReason = (attributes["ezgh.deadLetterReason"] ?? message.lastFailure)?.replace(`worker: ${this.name}: `, "").replace(/^[A-Z]\w*: /, "")
+  }
+
+  /** @param {import("./queue").Queue} queue @param {string} id */
+  static fromId(queue, id) {
+    return queue.getJob(id)
+  }
+
+  toJSON() {
+    return { ...this }
+  }
+
+  /** @param {unknown} progress */
+  async updateProgress(progress) {
+    if (!this.#onProgress) throw unsupported("updateProgress() outside the job's processor")
+    this.#onProgress(this.progress = progress)
+  }
+
+  /** A missing log line should not fail the job. */
+  async log() {
+    warnOnce("job.log() stores nothing")
+    return 0
+  }
+
+  /** @returns {Promise<string>} */
+  async getState() {
+    return (await this.#store.get(this.#messageId))?.type ?? "unknown"
+  }
+
+  async remove() {
+    if (!await this.#store.remove(() => this.#store.get(this.#messageId))) throw new Error(`job ${this.id} is running, and cannot be removed`)
+  }
+
+  async retry(state = "failed") {
+    if (state !== "failed") throw unsupported(`retry("${state}")`)
+    await this.#store.inOrder(async () => {
+      const deadId = await this.#store.deadId()
+      const response = deadId && await this.#store.request("POST", "/redrive", { body: { messageIds: [this.#messageId] }, deadId })
+      if (!response?.moved) throw new Error(`job ${this.id} is not among the failed jobs`)
+    })
+    Object.assign(this, { failedReason: null, finishedOn: null, processedOn: null })
+  }
+}
+
+for (const state of ["Active", "Completed", "Delayed", "Failed", "Waiting"]) {
+  defineMethod(Job.prototype, `is${state}`, async function () { return await this.getState() === state.toLowerCase() })
+}
+
+rejectMembers(Job, { async: "addJobLog create createBulk", sync: "fromJSON optsFromJSON" })
+rejectMembers(Job.prototype, {
+  async: `addJob changeDelay changePriority clearLogs extendLock getChildrenValues getDependencies getDependenciesCount getFailedChildrenValues
+    getIgnoredChildrenFailures isWaitingChildren moveToCompleted moveToDelayed moveToFailed moveToWait moveToWaitingChildren promote
+    removeChildDependency removeDeduplicationKey removeUnprocessedChildren updateData waitUntilFinished`,
+  sync: "asJSON asJSONSandbox discard toFlowEntry",
+})
+
+module.exports = { Job }

@@ -1,0 +1,221 @@
+"use strict"
+
+const { withCallerStack } = require("../lib/errors")
+const { MAX_LARGE_BATCH } = require("../lib/limits")
+const { encodeJob } = require("../lib/message")
+const { Base } = require("./base")
+const { Job } = require("./job")
+const { sendOptions } = require("./options")
+const { listSchedulers, setSchedule, timingOf } = require("./schedulers")
+const { Store } = require("./store")
+const { defineMethod, rejectMembers, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
+
+/** @import { Options } from "./options" */
+/** @typedef {{ name?: string, data?: unknown, opts?: Options }} NewJob */
+
+/** @type {Record<string, string[]>} Prioritized jobs, and those of a paused queue, count as waiting. */
+const STATES = {
+  "active": ["running"], "completed": [], "delayed": ["delayed", "retrying"], "failed": ["visible"],
+  "paused": [], "prioritized": [], "waiting": ["visible"], "waiting-children": [],
+}
+
+/** @param {string} type */
+function statesOf(type) {
+  if (type === "completed") warnOnce("completed jobs are neither counted, listed nor cleaned")
+  const states = STATES[type === "wait" ? "waiting" : type]
+  if (!states) throw unsupported(`job type "${type}"`)
+  return states
+}
+
+/** @param {string | string[] | null} [types] */
+const typesOf = (types) => types?.length ? [types].flat() : Object.keys(STATES)
+
+/** @param {string} type @param {Options} [queue] The description of the queue that has such jobs. */
+const countIn = (type, queue) => statesOf(type).reduce((sum, state) => sum + (queue?.counts[state] ?? 0), 0)
+
+/** As in Redis, the end is included. @template T @param {T[]} list @param {number} start @param {number} end @param {boolean} ascending */
+const range = (list, start, end, ascending) => (ascending ? list : list.reverse()).slice(start, Number(end) + 1 || undefined)
+
+class Queue extends Base {
+  #store
+  /** @type {Set<Promise<unknown>>} */
+  #scheduling = new Set()
+
+  /** @param {string} name @param {Options} options */
+  constructor(name, options = {}) {
+    const { defaultJobOptions, ...others } = options
+    const store = new Store(name, options)
+    super(store, options, ["error"]) // the failed call throws the error
+    warnAboutOptions("queue", { ...others, prefix: null })
+    this.jobsOpts = defaultJobOptions ?? {}
+    this.#store = store
+    this.#encode({ name: "check" }) // fails at the start, instead of at the first job
+  }
+
+  get defaultJobOptions() {
+    return { ...this.jobsOpts }
+  }
+
+  /** @param {string} name @param {unknown} [data] @param {Options} [opts] */
+  add(name, data, opts) {
+    return withCallerStack(() => this.#encode({ name, data, opts }).send())
+  }
+
+  /** @param {NewJob[]} jobs */
+  addBulk(jobs) {
+    return withCallerStack(() => Promise.all(jobs.map((job) => this.#encode(job)).map(({ send }) => send())))
+  }
+
+  close() {
+    return this.closing = Promise.allSettled([this.#store.inOrder(async () => {}), ...this.#scheduling]).then(() => {})
+  }
+
+  disconnect() {
+    return this.close()
+  }
+
+  async pause() {
+    await this.#store.inOrder(() => this.#store.request("POST", "/pause"))
+  }
+
+  async resume() {
+    await this.#store.inOrder(() => this.#store.request("POST", "/resume"))
+  }
+
+  async isPaused() {
+    return (await this.#store.request("GET")).state === "paused"
+  }
+
+  /** @param {string[]} types */
+  async getJobCounts(...types) {
+    const [live, dead] = await Promise.all([this.#store.request("GET"), typesOf(types).includes("failed") && this.#store.describeDead()])
+    return Object.fromEntries(typesOf(types).map((type) => [type, countIn(type, type === "failed" ? dead : live)]))
+  }
+
+  /** @param {string[]} types */
+  async getJobCountByTypes(...types) {
+    return Object.values(await this.getJobCounts(...types)).reduce((sum, count) => sum + count, 0)
+  }
+
+  count() {
+    return this.getJobCountByTypes("waiting", "delayed")
+  }
+
+  /** @param {string | string[] | null} [types] */
+  async getJobs(types, start = 0, end = -1, ascending = false) {
+    // A peek starts with the oldest job, so other ranges need the whole list.
+    const needed = ascending ? start >= 0 && Number(end) + 1 : end < 0 && -start
+    const found = new Map()
+    for (const type of typesOf(types)) {
+      const deadId = type === "failed" ? (await this.#store.describeDead())?.queueId : undefined
+      if (type === "failed" && !deadId) continue
+      const messages = []
+      for await (const message of this.#store.peek(statesOf(type), deadId, !ascending)) if (messages.push(message) === needed) break
+      for (const message of range(messages, start, end, ascending)) found.set(message.messageId, new Job(this.#store, message))
+    }
+    return [...found.values()]
+  }
+
+  /** @param {string} id */
+  async getJob(id) {
+    const message = await this.#store.find(id)
+    return message && new Job(this.#store, message)
+  }
+
+  /** @param {string} id @returns {Promise<string>} */
+  async getJobState(id) {
+    return (await this.#store.find(id))?.type ?? "unknown"
+  }
+
+  /** @param {string} id */
+  async remove(id) {
+    return Number(await this.#store.remove(() => this.#store.find(id)))
+  }
+
+  /** @param {number} graceMs @param {number} limit */
+  clean(graceMs, limit, type = "completed") {
+    const before = Date.now() - graceMs
+    return this.#store.inOrder(async () => {
+      if (type === "active" || statesOf(type).length === 0) return []
+      const queue = await (type === "failed" ? this.#store.describeDead() : this.#store.request("GET"))
+      /** @type {[string[], import("./store").Message[]]} */
+      const [ids, batch] = [[], []]
+      let unread = countIn(type, queue) // a busy producer would keep the scan going
+      for await (const message of unread > 0 ? this.#store.peek(statesOf(type), type === "failed" ? queue.queueId : undefined, false) : []) {
+        const { id, finishedOn, timestamp } = new Job(this.#store, message)
+        if (!graceMs || (finishedOn ?? timestamp) < before) {
+          ids.push(id)
+          if (batch.push(message) === MAX_LARGE_BATCH) await this.#store.delete(batch.splice(0))
+        }
+        if (--unread === 0 || ids.length >= (limit || Infinity)) break
+      }
+      if (batch.length > 0) await this.#store.delete(batch)
+      return ids
+    })
+  }
+
+  async drain(delayed = false) {
+    await Promise.all([delayed && this.clean(0, 0, "delayed"), this.clean(0, 0, "waiting")])
+  }
+
+  /** @param {string} id @param {Options} repeat @param {NewJob} [template] */
+  async upsertJobScheduler(id, repeat, template) {
+    const { body, attributes, priority } = JSON.parse(this.#encode({ ...template, name: template?.name ?? id }).json)
+    attributes["bullmq.scheduler"] = id
+    await this.#setSchedule(id, { ...timingOf(repeat), body, attributes, priority, overlap: "skip" })
+    return new Job(this.#store, { messageId: `repeat:${id}`, body, attributes })
+  }
+
+  /** @param {string} id */
+  removeJobScheduler(id) {
+    return this.#setSchedule(id)
+  }
+
+  async getJobSchedulers(start = 0, end = -1, ascending = false) {
+    return range(await listSchedulers(this.#store), start, end, ascending)
+  }
+
+  /** @param {string} id */
+  async getJobScheduler(id) {
+    return (await listSchedulers(this.#store)).find(({ key }) => key === id)
+  }
+
+  /** Checks the job, and copies its data, which the caller may change before it is sent. @param {NewJob} job */
+  #encode({ name, data = {}, opts }) {
+    if (!name) warnOnce('a job without a name gets the name "default"')
+    const options = sendOptions(this.#store, { ...this.jobsOpts, ...opts, jobId: opts?.jobId })
+    const json = encodeJob(name ||= "default", data, options)
+    const attributes = { ...options.attributes, "job.name": name, "job.attempts": options.attempts }
+    return { json, send: () => this.#store.send(json, options).then(({ messageId }) => new Job(this.#store, { messageId, attributes, data })) }
+  }
+
+  /** @param {string} id @param {Options} [entry] */
+  #setSchedule(id, entry) {
+    const call = setSchedule(this.#store, id, entry)
+    this.#scheduling.add(call)
+    return call.finally(() => this.#scheduling.delete(call))
+  }
+}
+
+for (const name of ["Active", "Completed", "Delayed", "Failed", "Prioritized", "Waiting", "WaitingChildren"]) {
+  const type = name.replace("Children", "-children").toLowerCase()
+  defineMethod(Queue.prototype, `get${name}`, function (start, end) { return this.getJobs(type, start, end, type !== "failed") })
+  defineMethod(Queue.prototype, `get${name}Count`, async function (timestamp) {
+    if (timestamp !== undefined) throw unsupported(`get${name}Count(timestamp)`)
+    return this.getJobCountByTypes(type)
+  })
+}
+
+// BullMQ 5 has these. The option "repeat" is rejected, so no such job exists.
+defineMethod(Queue.prototype, "getRepeatableJobs", async () => [])
+for (const name of ["removeRepeatable", "removeRepeatableByKey"]) defineMethod(Queue.prototype, name, async () => false)
+
+rejectMembers(Queue.prototype, {
+  async: `addJobLog exportPrometheusMetrics getCountsPerPriority getDebounceJobId getDeduplicationJobId getDependencies getGlobalConcurrency
+    getGlobalRateLimit getJobLogs getJobSchedulersCount getMeta getMetrics getQueueEvents getRanges getRateLimitTtl getVersion getWorkers getWorkersCount
+    isMaxed obliterate promoteJobs recordJobCountsMetric removeDebounceKey removeDeduplicationKey removeDeprecatedPriorityKey removeGlobalConcurrency
+    removeGlobalRateLimit removeOrphanedJobs removeRateLimitKey retryJobs setGlobalConcurrency setGlobalRateLimit trimEvents updateJobProgress`,
+  getters: "metaValues token",
+})
+
+module.exports = { Queue }

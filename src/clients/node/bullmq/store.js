@@ -1,0 +1,141 @@
+"use strict"
+
+// The requests for one queue and its dead letters, which are BullMQ's failed jobs.
+
+const { randomUUID } = require("node:crypto")
+const { performance } = require("node:perf_hooks")
+const { isUncertain, withCallerStack } = require("../lib/errors")
+const { MAX_BATCH, MAX_BATCH_BYTES, MAX_LARGE_BATCH } = require("../lib/limits")
+const { encodeKey } = require("../lib/message")
+const { runInOrder, sendInOrder } = require("../lib/outbox")
+const { isMessageId, nullIfMissing } = require("../lib/queue")
+const { RemoteQueue, deadNameOf } = require("../lib/remote-queue")
+const { RETRY_MS } = require("../lib/retry")
+const { Sender } = require("../lib/sender")
+const { queueNameOf, settings } = require("./options")
+
+/** @typedef {Record<string, any>} Message From a peek or a get. Its `type` is BullMQ's state, and `deadId` the dead-letter queue that has it. */
+
+const OFFLINE_RETRY_MS = 60_000
+const MAX_SCANNED = 10_000
+/** @type {Record<string, string | undefined>} */
+const TYPES = { visible: "waiting", running: "active", inFlight: "active", delayed: "delayed", retrying: "delayed", acknowledged: "completed" }
+
+/** @param {Message} message @param {string} state @param {string} [deadId] @returns {Message} */
+const withType = (message, state, deadId) =>
+  ({ ...message, deadId, type: deadId ? "failed" : TYPES[state === "inFlight" && message.nextAttemptAt ? "retrying" : state] })
+
+class Store {
+  #sender
+  #sequence = randomUUID()
+  /** @type {{ error: unknown, at: number } | undefined} */
+  #lastOutage
+
+  /** @param {string} name @param {import("./options").Options} options @param {import("..").QueueSettings} [defaults] */
+  constructor(name, { connection, prefix }, defaults) {
+    this.name = name
+    this.prefix = prefix || "bull"
+    this.remote = new RemoteQueue(queueNameOf(name, prefix), { ...defaults, ...settings[name] }, {})
+    this.retryMs = (connection?.options ?? connection)?.enableOfflineQueue === false ? RETRY_MS : OFFLINE_RETRY_MS
+    this.#sender = new Sender(this.remote, true)
+    // A request is retried for as long as its latest call allows, so the calls must be close together.
+    this.#sender.limits = { sends: MAX_LARGE_BATCH, bytes: MAX_BATCH_BYTES, ageMs: 1000, retryMs: this.retryMs }
+  }
+
+  /** Nodes up to 0.7.0 keep the order of only ten jobs with these options. @param {string} json @param {import("..").SendOptions} options */
+  send(json, { key, delaySeconds, priority }) {
+    return sendInOrder(this.#sender, json, this.#sequence, key || delaySeconds || priority !== undefined ? MAX_BATCH : undefined)
+  }
+
+  /** Runs after the earlier sends and changes. In an outage, the waiting ones fail together. @template T @param {() => Promise<T>} change */
+  inOrder(change, sequence = /** @type {string} */ (this.#sequence)) {
+    return withCallerStack(() => runInOrder(sequence, ({ calledAt }) => {
+      if (this.#lastOutage && this.#lastOutage.at > calledAt) throw this.#lastOutage.error
+      return change().catch((error) => {
+        if (isUncertain(error)) this.#lastOutage = { error, at: performance.now() }
+        throw error
+      })
+    }))
+  }
+
+  /** @template T @param {() => Promise<T>} attempt */
+  retry(attempt, retryMs = RETRY_MS) {
+    return withCallerStack(() => this.remote.connection.limiter.run(attempt, { calledAt: performance.now(), retryMs }, this.remote.url))
+  }
+
+  /** @param {string} method @param {string} path @param {{ body?: object, deadId?: string }} options */
+  request(method, path = "", { body, deadId } = {}) {
+    const { connection } = this.remote
+    return this.retry(() => deadId ? connection.request(method, `${connection.queuesPath}/${deadId}${path}`, body) : this.remote.requestOrCreate(method, path, body))
+  }
+
+  /** @returns {Promise<string | undefined>} */
+  async deadId() {
+    return (await this.request("GET")).redrivePolicy?.deadLetterQueueId
+  }
+
+  /** Returns nothing if the queue has no dead-letter queue. */
+  async describeDead() {
+    const deadId = await this.deadId()
+    const dead = deadId && await this.request("GET", "", { deadId })
+    const ownName = deadNameOf(this.remote.name)
+    if (!dead || (dead.name === ownName && dead.counts.deadLetterSource <= 1)) return dead
+    throw new Error(`the dead-letter queue ${dead.name} may hold other queues' failed jobs; let only ${this.remote.name} use ${ownName}`)
+  }
+
+  /** @param {string[]} states @param {string} [deadId] @returns {AsyncGenerator<Message>} */
+  async* peek(states, deadId, isBounded = true) {
+    let scanned = 0
+    for (const state of states) {
+      for (let token = ""; token !== null;) {
+        const page = await this.request("GET", `/messages?limit=${MAX_LARGE_BATCH}&state=${state}${token}`, { deadId })
+        for (const message of page.messages) {
+          if (++scanned > MAX_SCANNED && isBounded) {
+            throw new RangeError(`queue ${this.remote.name}: the call would read over ${MAX_SCANNED} jobs; list them in ascending order instead`)
+          }
+          yield withType(message, state, deadId)
+        }
+        token = page.nextPageToken && `&pageToken=${encodeURIComponent(page.nextPageToken)}`
+      }
+    }
+  }
+
+  /** @param {string} messageId @returns {Promise<Message | undefined>} */
+  async get(messageId) {
+    if (!isMessageId(messageId)) return undefined
+    const message = await this.request("GET", `/messages/${messageId}`).catch(nullIfMissing)
+    if (TYPES[message?.state]) return withType(message, message.state)
+    const deadId = await this.deadId()
+    const dead = deadId && await this.request("GET", `/messages/${messageId}`, { deadId }).catch(nullIfMissing)
+    return dead?.state in TYPES && !dead.finishedAt ? withType(dead, dead.state, deadId) : undefined
+  }
+
+  /** @param {string} id A jobId or a messageId. @returns {Promise<Message | undefined>} */
+  async find(id) {
+    if (!id) return undefined
+    const { messages: [unreceived] } = await this.request("GET", `/messages?key=${encodeURIComponent(String(encodeKey(id)))}`)
+    const found = unreceived ? withType(unreceived, unreceived.deliverAt ? "delayed" : "visible") : await this.get(String(id))
+    if (found) return found
+    // A key finds no job that has started. Among the visible jobs, a peek lists those first.
+    for await (const message of this.peek(["inFlight", "visible"])) {
+      if (message.attributes["bullmq.jobId"] === id) return message
+      if (message.receiveCount === 0) return undefined
+    }
+  }
+
+  /** @param {Message[]} messages Up to 100, from one queue. */
+  delete(messages) {
+    return this.request("POST", "/messages/delete", { body: { messageIds: messages.map(({ messageId }) => messageId) }, deadId: messages[0].deadId })
+  }
+
+  /** Resolves with false if the job is running. @param {() => Promise<Message | undefined>} lookUp */
+  remove(lookUp) {
+    return this.inOrder(async () => {
+      const message = await lookUp()
+      if (message && message.type !== "active") await this.delete([message])
+      return message?.type !== "active"
+    })
+  }
+}
+
+module.exports = { Store }

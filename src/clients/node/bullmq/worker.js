@@ -1,0 +1,244 @@
+"use strict"
+
+const { randomUUID } = require("node:crypto")
+const { setTimeout: sleep } = require("node:timers/promises")
+const { PermanentError, failedWith } = require("../lib/errors")
+const { readHandlers } = require("../lib/handlers")
+const { Job: { deliveryOf }, labelOf } = require("../lib/job")
+const { MAX_DELAY_SECONDS, checkNumber } = require("../lib/limits")
+const { Loop } = require("../lib/loop")
+const { OutageLog } = require("../lib/retry")
+const { Base } = require("./base")
+const { Job } = require("./job")
+const { Store } = require("./store")
+const { rejectMembers, rejectOptions, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
+
+/** @import { Options } from "./options" */
+/** @typedef {import("../lib/job").Job & Pick<import("..").Job, "outcome">} Received */
+
+const RESTART_MS = 5000
+// A listener of "failed" may itself be waiting for close().
+const LISTENER_MS = 5000
+
+/** A period has whole seconds. For another duration, 100 times as much keeps the rate within 1%. @param {Options} limiter */
+function rateLimitOf({ max, duration, ...others }) {
+  rejectOptions(others, "limiter.")
+  const periodSeconds = Math.ceil(checkNumber("limiter.duration", Number(duration), 1, Infinity) / (duration % 1000 ? 10 : 1000))
+  return { messages: Math.floor(checkNumber("limiter.max", Number(max), 1, Infinity) * periodSeconds * 1000 / duration), periodSeconds }
+}
+
+class Worker extends Base {
+  id = randomUUID()
+
+  #store
+  #context
+  /** @type {Map<Loop, Promise<unknown>>} With their ends. A loop that has stopped still finishes its jobs. */
+  #loops = new Map()
+  #slots = { limit: 1, used: 0, wake: () => this.#loops.forEach((_, loop) => loop.wake()) }
+  /** @type {AbortController | undefined} Ends the current run(). */
+  #running
+  #isPaused = false
+  /** @type {WeakMap<Received, Job>} The processor and the listeners get one object. */
+  #jobs = new WeakMap()
+  /** @type {Set<Promise<unknown>>} The outcomes whose events are pending. */
+  #reporting = new Set()
+
+  /** @param {string} name @param {Function} processor @param {Options} options */
+  constructor(name, processor, options = {}) {
+    options = { autorun: true, concurrency: 1, lockDuration: 30_000, maxStalledCount: 1, ...options }
+    const { autorun, concurrency, limiter, lockDuration, maxStalledCount, maxStartedAttempts, skipLockRenewal, ...others } = options
+    const store = new Store(name, options, { rateLimit: limiter ? rateLimitOf(limiter) : undefined })
+    super(store, options, ["active", "closed", "closing", "completed", "error", "failed", "paused", "progress", "resumed"])
+    if (typeof processor !== "function") throw unsupported("sandboxed or manual processing")
+    rejectOptions({ maxStartedAttempts, skipLockRenewal })
+    warnAboutOptions("worker", { ...others, prefix: null, removeOnComplete: null })
+    if (maxStalledCount > 1) warnOnce("a maxStalledCount above 1 has no effect: a crash uses an attempt, and a job gets one extra run")
+
+    this.concurrency = concurrency ?? 1
+    this.#store = store
+    this.#context = {
+      handlers: readHandlers({ "*": { run: (job) => this.#process(processor, /** @type {Received} */ (job)), attempts: 1 } }),
+      visibilityTimeoutSeconds: Math.min(Math.ceil(checkNumber("lockDuration", Number(lockDuration ?? 30_000), 1, Infinity) / 1000), MAX_DELAY_SECONDS),
+      logger: store.remote.logger,
+      outages: new OutageLog(store.remote.logger),
+      maxFailures: Infinity,
+      onError: (/** @type {Error} */ error, /** @type {unknown} */ job) =>
+        this.#onError(error, /** @type {Received} */ (job)).catch((failure) => this.#emitError(failure)),
+    }
+    if (autorun) this.run()
+  }
+
+  get concurrency() {
+    return this.#slots.limit
+  }
+
+  set concurrency(limit) {
+    this.#slots.limit = Math.ceil(checkNumber("concurrency", limit, 0, 1_000_000))
+    this.#slots.wake()
+  }
+
+  isRunning() {
+    return this.#running !== undefined || this.#loops.size > 0
+  }
+
+  isPaused() {
+    return this.#isPaused
+  }
+
+  /** No supervisor notices a worker that has ended inside a web server, so only close() and pause() end it. */
+  async run() {
+    if (this.#running) throw new Error("Worker is already running.")
+    if (this.closing || this.#isPaused) return
+    const { signal } = this.#running = new AbortController()
+    while (!signal.aborted) {
+      await new Promise((resolve, reject) => {
+        const loop = new Loop([{ remote: this.#store.remote }], this.#slots, MAX_DELAY_SECONDS, this.#context)
+        loop.onStop = (error) => error ? reject(error) : resolve(null)
+        this.#loops.set(loop, loop.run().catch(reject).then(() => {
+          this.#loops.delete(loop)
+          loop.close()
+        }))
+      }).catch((error) => this.#emitError(error))
+      await sleep(RESTART_MS, null, { signal }).catch(() => {})
+    }
+    await Promise.all(this.#loops.values())
+  }
+
+  async pause(skipsRunningJobs = false) {
+    if (this.#isPaused) return
+    this.#isPaused = true
+    await this.#stop(skipsRunningJobs)
+    this.#notify("paused")
+  }
+
+  async resume() {
+    if (this.#running) return
+    this.#isPaused = false
+    this.run()
+    this.#notify("resumed")
+  }
+
+  async close(skipsRunningJobs = false) {
+    const stopped = this.#stop(skipsRunningJobs)
+    if (this.closing) return skipsRunningJobs ? undefined : this.closing
+    this.closing = stopped.then(() => void this.#notify("closed"))
+    this.#notify("closing", "closing queue")
+    return this.closing
+  }
+
+  disconnect() {
+    return this.close(true)
+  }
+
+  /** @param {boolean} skipsRunningJobs */
+  async #stop(skipsRunningJobs) {
+    this.#running?.abort()
+    this.#running = undefined
+    for (const loop of this.#loops.keys()) loop.stop()
+    if (!skipsRunningJobs) await Promise.all(this.#loops.values())
+  }
+
+  /** @param {Received} received */
+  #jobOf(received) {
+    const { id: messageId, attributes, data, attempt: receiveCount } = received
+    /** @type {Job} */
+    const job = this.#jobs.get(received) ?? new Job(this.#store, { messageId, attributes, data, receiveCount, type: "active" }, (progress) => {
+      if (typeof progress === "number") received.progress(progress)
+      this.#notify("progress", job, progress)
+    })
+    job.processedOn ??= Date.now()
+    this.#jobs.set(received, job)
+    return job
+  }
+
+  /** @param {Function} processor @param {Received} received */
+  async #process(processor, received) {
+    // The receive that follows a job can return before that job's report. Their events must keep their order.
+    if (this.#reporting.size > 0) await Promise.all(this.#reporting)
+    const job = this.#jobOf(received)
+    const delivery = deliveryOf(received)
+    if (delivery.ended) return
+    if (this.opts.maxStalledCount === 0 && job.attemptsStarted > job.opts.attempts) throw new PermanentError("job stalled more than allowable limit")
+    this.#notify("active", job, "waiting")
+    try {
+      // A signal is expensive, so BullMQ too passes it only to a function that has the parameter.
+      job.returnvalue = await processor.call(this, job, undefined, processor.length > 2 ? received.signal : undefined)
+    } catch (/** @type {any} */ error) {
+      throw isUnrecoverable(error) ? new PermanentError(error.message, { cause: error }) : error
+    }
+    if (this.listenerCount("completed") > 0 && !delivery.ended) {
+      this.#whenStored(received, () => this.#notify("completed", Object.assign(job, { finishedOn: Date.now() }), job.returnvalue, "active"))
+    }
+    return job.returnvalue
+  }
+
+  /** close() waits for this. @param {Error} error @param {Received} received */
+  async #onError(error, received) {
+    if (received.outcome !== "retrying" && received.outcome !== "deadLettered") {
+      return this.#emitError(new Error(`${labelOf(received)}: ${error.message}`, { cause: error }))
+    }
+    await this.#whenStored(received, async () => {
+      const thrown = /** @type {Error} */ (error instanceof PermanentError ? error.cause ?? error : error)
+      const job = Object.assign(this.#jobOf(received), { failedReason: error.message, stacktrace: [thrown.stack] })
+      if (received.outcome === "deadLettered") {
+        job.finishedOn = Date.now()
+        if (job.opts.removeOnFail === true) await this.#removeFailed(received.id)
+      }
+      if (this.listenerCount("failed") > 0) await Promise.race([this.#notify("failed", job, thrown, "active"), sleep(LISTENER_MS, null, { ref: false })])
+    })
+  }
+
+  /** @param {Received} received @param {() => unknown} emit */
+  async #whenStored(received, emit) {
+    const stored = deliveryOf(received).waitUntilStored()
+    this.#reporting.add(stored)
+    const isStored = await stored
+    this.#reporting.delete(stored)
+    if (!isStored) return
+    this.#jobOf(received).attemptsMade++
+    await emit()
+  }
+
+  /** @param {string} messageId */
+  async #removeFailed(messageId) {
+    try {
+      await this.#store.delete([{ messageId, deadId: await this.#store.deadId() }])
+    } catch (error) {
+      if (!failedWith(error, 403)) return this.#emitError(error)
+      warnOnce(`queue ${this.#store.remote.name}: removeOnFail needs queues.get, and queues.messages.delete on the dead-letter queue`)
+    }
+  }
+
+  /** Unlike with emit(), a listener cannot fail the job. @param {string} event @param {unknown[]} args */
+  #notify(event, ...args) {
+    return Promise.all(this.rawListeners(event).map(async (listener) => {
+      try {
+        await listener.apply(this, args)
+      } catch (error) {
+        this.#emitError(error)
+      }
+    }))
+  }
+
+  /** @param {unknown} error */
+  #emitError(error) {
+    try {
+      this.emit("error", error)
+    } catch (unhandled) {
+      console.error(unhandled)
+    }
+  }
+}
+
+/** A subclass of BullMQ's class has its own name. @param {any} error @returns {boolean} */
+const isUnrecoverable = (error) =>
+  Boolean(error) && ([error.name, error.constructor?.name].includes("UnrecoverableError") || isUnrecoverable(Object.getPrototypeOf(error)))
+
+rejectMembers(Worker, { sync: "RateLimitError" })
+rejectMembers(Worker.prototype, {
+  async: "delay extendJobLocks getNextJob processJob startStalledCheckTimer",
+  sync: "cancelAllJobs cancelJob",
+  getters: "maximumBlockTimeout minimumBlockTimeout",
+})
+
+module.exports = { Worker }
