@@ -19,6 +19,6 @@ local $ENV{NGX_QUEUES_MODULE} = release_module();
 local $NgxQueues::Relay::UNSEEN = !release_at_least('0.7.0') && qr/"stack":|"attempted":false[^}]*"reason":/;
 
 subtest $_, \&run_file, $_ for @SCENARIO_FILES, qw{t/packages/options.t t/packages/polls.t},
-    release_at_least('0.7.0') ? qw{t/packages/sends.t t/packages/deploys.t} : ();
+    release_at_least('0.7.0') ? qw{t/packages/sends.t t/packages/deploys.t t/packages/bullmq.t} : ();
 
 done_testing;

@@ -11,7 +11,6 @@ use Test::More;
 use Time::Piece ();
 
 use NgxQueues::Docs 'block';
-use NgxQueues::Npm 'npm_install';
 use NgxQueues::Process qw/spawn reap free_port slurp spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
@@ -143,7 +142,7 @@ for (const delay of [1, 864e5, 30 * 864e5]) await queue.add("Remind", { user: 7 
 await queue.upsertJobScheduler("nightly", { pattern: "0 3 * * *" })
 await new FlowProducer(options).add({ name: "a", queueName: "emails", children: [{ name: "b", queueName: "emails" }] })
 END
-    check_jobs(move('move.mjs', qr/from "bullmq"/), { user => 7 });
+    check_jobs(move('move.mjs', qr/import\("bullmq"/), { user => 7 });
     like(sh('lists the rest', sprintf $node,
             'console.log((await queue.getJobs()).map((job) => job.name).sort().join())'),
          qr/^Remind,a,b,nightly$/m, 'it stays, as do the flow and the scheduler');
@@ -158,35 +157,67 @@ END
        'with their keys and attempts');
 };
 
-subtest NestJS => sub {
-    symlink npm_install('t/client/nestjs') . '/node_modules/@nestjs', "$dir/node_modules/\@nestjs";
-    spurt("$dir/bullmq.cjs", slurp("$top/docs/examples/bullmq.cjs"));
-    spurt("$dir/nest.mjs", block($page, qr/queueClass/) . <<'END');
+subtest 'NestJS, through the switch' => sub {
+    mkdir "$dir/shop";
+    spurt("$dir/shop/nest.mjs", <<'END');
 import { BullModule, Processor, WorkerHost, getQueueToken } from "@nestjs/bullmq"
 import { Module } from "@nestjs/common"
 import { NestFactory } from "@nestjs/core"
+import { Queue, UnrecoverableError, Worker } from "bullmq"
+
+const options = { connection: { url: process.env.REDIS_URL }, prefix: "shop" }
 
 class Mail extends WorkerHost {
-  process(job) {
+  async process(job) {
     if (job.attemptsMade === 0) throw new Error("busy")
-    app.close().then(() => console.log("ran", job.name))
+    await audit.upsertJobScheduler("check", { every: 1000 })
   }
 }
 class App {}
 
 Processor("mail")(Mail)
 Module({ providers: [Mail], imports: [
-  BullModule.forRoot({ connection: { url: process.env.REDIS_URL }, defaultJobOptions: { attempts: 2 } }),
-  BullModule.registerQueue({ name: "mail" }),
+  BullModule.forRoot({ ...options, defaultJobOptions: { attempts: 2 } }),
+  BullModule.registerQueue({ name: "mail", forceDisconnectOnShutdown: true }),
 ] })(App)
 
-const app = await NestFactory.createApplicationContext(App)
-await app.get(getQueueToken("mail")).add("welcome", {})
+const audit = new Queue("audit", options)
+const app = await NestFactory.createApplicationContext(App, { logger: ["error"] })
+await app.get(getQueueToken("mail")).add("welcome", {}, { priority: 1 })
+
+const worker = new Worker("audit", () => Promise.reject(new UnrecoverableError("ran")), options)
+const job = await new Promise((resolve) => worker.on("failed", resolve))
+await Promise.all([app, worker, audit].map((each) => each.close()))
+console.log(job.failedReason, job.name)
 END
 
-    like(sh('the application runs and exits', 'node nest.mjs'), qr/^ran welcome$/m, 'after a retry');
-    is(NgxQueues::Queue->existing($server, 'o/p', 'mail')->get->{json}{totals}{acknowledged}, 1,
-       'the job went through the broker');
+    # npm needs the user's cache and registry.
+
+    sh('the commands install the switch', <<"END" . block($page, qr/bullmq-switch/));
+set -e
+export HOME=$ENV{HOME} npm_config_prefer_offline=true npm_config_ignore_scripts=true
+export npm_config_audit=false npm_config_update_notifier=false
+cd shop
+cp $top/t/client/nestjs/package*.json .
+package=$top/src/clients/node
+npm install --install-links "\$package"
+END
+
+    is(sh('the application runs and exits', <<'END'), "ran check\n", 'without a warning');
+sed -i 's|^// module|module|' shop/bullmq-switch/index.js
+node shop/nest.mjs
+END
+    is(NgxQueues::Queue->existing($server, 'o/p', 'shop--mail')->get->{json}{totals}{acknowledged}, 1,
+       'its jobs went through the broker');
+    is_deeply($redis->client->call(KEYS => 'shop:*'), [], "and not through BullMQ's Redis");
+
+    sh('move.mjs still reads from Redis, with a prefix', <<"END");
+node -e 'new (require("bullmq").Queue)("old", { connection: { url: process.env.REDIS_URL }, prefix: "shop" })
+  .add("a", {}).then(() => process.exit())'
+cp move.mjs shop
+NODE_PATH=$top/build/client/node_modules node shop/move.mjs old shop--old shop
+END
+    is(NgxQueues::Queue->existing($server, 'o/p', 'shop--old')->counts, '1 0 0', 'and moves the job');
 };
 
 $_->finish for $aws, $server;

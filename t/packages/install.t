@@ -40,9 +40,28 @@ script_ok('make clients', $dir, "MAKEFLAGS= make -C $top clients BUILD=$dir MISS
 like(script_ok('the npm archive installs', $dir, <<"END"), qr/^ran 7$/m, 'and runs a job');
 echo {} > package.json
 npm install ./clients/ngx-queues-$version.tgz
-ls node_modules/ngx-queues/{LICENSE,index.d.ts}
+ls node_modules/ngx-queues/{LICENSE,index.d.ts,bullmq/index.d.ts}
 node job.cjs
 END
+
+# t/docs/adoption.t installs the switch with npm, which needs a registry.
+
+symlink "$top/build/client/node_modules/bullmq", "$dir/node_modules/bullmq-original";
+system 'cp', '-R', "$top/docs/examples/bullmq-switch", "$dir/node_modules/bullmq";
+
+for my $names ('{ Queue, Worker, settings } from "ngx-queues/bullmq"',
+               '{ Queue, UnrecoverableError, Worker } from "bullmq"')
+{
+    my %imports = (mjs => "import $names", cjs => "const $names" =~ s/from (.*)/= require($1)/r);
+
+    for my $extension (sort keys %imports) {
+        spurt("$dir/bull.$extension", "$imports{$extension}\n" . <<'END');
+const worker = new Worker("bull", (job) => console.log("ran", job.data)).on("completed", () => worker.close())
+new Queue("bull").add("job", 7)
+END
+        is(script_ok($imports{$extension}, $dir, "node bull.$extension"), "ran 7\n", 'runs a job');
+    }
+}
 
 spurt("$dir/failing.mjs", <<'END');
 import { Queue, Worker } from "ngx-queues"

@@ -8,6 +8,8 @@ import { dirname } from "node:path"
 import { text } from "node:stream/consumers"
 import { setTimeout as sleep } from "node:timers/promises"
 
+const SERVER = process.env.QUEUES_URL
+
 export const require = createRequire(import.meta.url)
 export const PACKAGE = require.resolve("ngx-queues")
 export const { JobError, PermanentError, Postpone, Queue, QueuesError, Worker } = require(PACKAGE)
@@ -18,6 +20,17 @@ export const times = (length, make) => Array.from({ length }, (_, index) => make
 
 export async function until(condition) {
   while (!await condition()) await sleep(10)
+}
+
+/** Returns each call's result or error. */
+export const settle = (calls) => Promise.all(calls.map((call) => call.catch((error) => error)))
+export const jobsIn = (body) => JSON.parse(body).messages?.length ?? 1
+
+/** Stops the package's clock, and returns a function that advances it. */
+export function stopClock(test) {
+  let now = 1e9
+  test.mock.method(performance, "now", () => now)
+  return (seconds) => { now += seconds * 1000 }
 }
 
 /** Runs a worker until the test ends. */
@@ -39,10 +52,10 @@ export async function startProxy(handle) {
     const { method, headers, url } = request
     const body = await text(request)
     const forward = async () => {
-      const [reply] = await once(http.request(process.env.QUEUES_URL + url, { method, headers }).end(body), "response")
+      const [reply] = await once(http.request(SERVER + url, { method, headers }).end(body), "response")
       return [reply.statusCode, await text(reply)]
     }
-    const reply = await handle({ headers, url, body }, () => forward().catch(() => {}))
+    const reply = await handle({ method, headers, url, body }, () => forward().catch(() => {}))
     if (reply) response.writeHead(reply[0]).end(reply[1])
     else response.destroy()
   })

@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto"
 import { subscribe, unsubscribe } from "node:diagnostics_channel"
 import { it } from "node:test"
 import { setImmediate, setTimeout as sleep } from "node:timers/promises"
-import { Queue, QueuesError, loadCopy, newQueue, require, startProxy, times, until } from "./helpers.mjs"
+import { Queue, QueuesError, jobsIn, loadCopy, newQueue, require, settle, startProxy, stopClock, times, until } from "./helpers.mjs"
 
 const { limiterOf } = require("../../../src/clients/node/lib/limiter")
 const FULL = [429, '{"error": "queue_full"}']
@@ -15,23 +15,12 @@ let requests = 0
 subscribe("net.client.socket", () => sockets++)
 subscribe("http.client.request.start", () => requests++)
 
-/** Returns each call's result or error. */
-const settle = (calls) => Promise.all(calls.map((call) => call.catch((error) => error)))
-const jobsIn = (body) => JSON.parse(body).messages?.length ?? 1
-
 /** A queue whose sends pass through `handle`. */
 async function proxiedQueue(handle, settings) {
   const url = await startProxy((request, forward) => request.url.endsWith("/messages") ? handle(request, forward) : forward())
   const queue = newQueue({ url }, settings)
   await queue.configure()
   return queue
-}
-
-/** Stops the package's clock, and returns a function that advances it. */
-function stopClock(test) {
-  let now = 1e9
-  test.mock.method(performance, "now", () => now)
-  return (seconds) => { now += seconds * 1000 }
 }
 
 it("5,000 concurrent sends, and gets and cancels, take 32 connections", async () => {

@@ -8,8 +8,11 @@ const { rejectMembers, rejectOptions, warnOnce } = require("./unsupported")
 class Base extends EventEmitter {
   #store
 
-  /** @param {import("./store").Store} store @param {import("./options").Options} options @param {string[]} events Those that it emits. */
-  constructor(store, options, events) {
+  /**
+   * @param {"queue" | "worker"} kind @param {import("./store").Store} store @param {import("./options").Options} options
+   * @param {string[]} events Those that it emits.
+   */
+  constructor(kind, store, options, events) {
     super()
     rejectOptions(options.settings, "settings.")
     this.#store = store
@@ -18,7 +21,7 @@ class Base extends EventEmitter {
     this.opts = { ...options } // NestJS reads its workers' prefix here
     /** @type {Promise<void> | undefined} */
     this.closing = undefined
-    this.on("newListener", (event) => events.includes(event) || warnOnce(`BullMQ's event "${String(event)}" is never emitted`))
+    this.on("newListener", (event) => events.includes(event) || warnOnce(`the ${kind} event "${String(event)}" is never emitted`))
   }
 
   async waitUntilReady() {

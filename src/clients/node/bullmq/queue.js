@@ -45,8 +45,8 @@ class Queue extends Base {
   constructor(name, options = {}) {
     const { defaultJobOptions, ...others } = options
     const store = new Store(name, options)
-    super(store, options, ["error"]) // the failed call throws the error
-    warnAboutOptions("queue", { ...others, prefix: null })
+    super("queue", store, options, ["error"]) // the failed call throws the error
+    warnAboutOptions("queue", others)
     this.jobsOpts = defaultJobOptions ?? {}
     this.#store = store
     this.#encode({ name: "check" }) // fails at the start, instead of at the first job

@@ -42,9 +42,12 @@ class Store {
     this.#sender.limits = { sends: MAX_LARGE_BATCH, bytes: MAX_BATCH_BYTES, ageMs: 1000, retryMs: this.retryMs }
   }
 
-  /** Nodes up to 0.7.0 keep the order of only ten jobs with these options. @param {string} json @param {import("..").SendOptions} options */
+  /** @param {string} json @param {import("..").SendOptions} options */
   send(json, { key, delaySeconds, priority }) {
-    return sendInOrder(this.#sender, json, this.#sequence, key || delaySeconds || priority !== undefined ? MAX_BATCH : undefined)
+    if (!key && !delaySeconds && priority === undefined) return sendInOrder(this.#sender, json, this.#sequence)
+    // Such jobs change places between the requests of one millisecond, and up to version 0.7.0 also in a request of over ten.
+    this.#sender.gapMs = 1
+    return sendInOrder(this.#sender, json, this.#sequence, MAX_BATCH)
   }
 
   /** Runs after the earlier sends and changes. In an outage, the waiting ones fail together. @template T @param {() => Promise<T>} change */

@@ -4,8 +4,8 @@
 
 const { toStderr } = require("../lib/remote-queue")
 
-// These only tune BullMQ's use of Redis, or belong to NestJS.
-const IGNORED_OPTIONS = ["connection", "blockingConnection", "sharedConnection", "skipMetasUpdate", "skipVersionCheck",
+// Base and Store read the first three. The others only tune BullMQ's use of Redis, or belong to NestJS.
+const QUIET_OPTIONS = ["connection", "prefix", "settings", "blockingConnection", "sharedConnection", "skipMetasUpdate", "skipVersionCheck",
   "skipWaitingForReady", "streams", "drainDelay", "lockRenewTime", "maximumRateLimitDelay", "runRetryDelay", "skipStalledCheck",
   "stalledInterval", "name", "configKey", "processors", "forceDisconnectOnShutdown", "extraOptions"]
 
@@ -27,7 +27,7 @@ function rejectOptions(options, parent = "") {
 
 /** @param {string} owner @param {Record<string, unknown>} options */
 function warnAboutOptions(owner, options) {
-  for (const name in options) if (options[name] && !IGNORED_OPTIONS.includes(name)) warnOnce(`the ${owner} option "${name}" has no effect`)
+  for (const name in options) if (options[name] && !QUIET_OPTIONS.includes(name)) warnOnce(`the ${owner} option "${name}" has no effect`)
 }
 
 /** Each list is separated by spaces. @param {object} target @param {{ async?: string, sync?: string, getters?: string }} names */

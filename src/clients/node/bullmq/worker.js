@@ -48,10 +48,10 @@ class Worker extends Base {
     options = { autorun: true, concurrency: 1, lockDuration: 30_000, maxStalledCount: 1, ...options }
     const { autorun, concurrency, limiter, lockDuration, maxStalledCount, maxStartedAttempts, skipLockRenewal, ...others } = options
     const store = new Store(name, options, { rateLimit: limiter ? rateLimitOf(limiter) : undefined })
-    super(store, options, ["active", "closed", "closing", "completed", "error", "failed", "paused", "progress", "resumed"])
+    super("worker", store, options, ["active", "closed", "closing", "completed", "error", "failed", "paused", "progress", "resumed"])
     if (typeof processor !== "function") throw unsupported("sandboxed or manual processing")
     rejectOptions({ maxStartedAttempts, skipLockRenewal })
-    warnAboutOptions("worker", { ...others, prefix: null, removeOnComplete: null })
+    warnAboutOptions("worker", { ...others, removeOnComplete: null })
     if (maxStalledCount > 1) warnOnce("a maxStalledCount above 1 has no effect: a crash uses an attempt, and a job gets one extra run")
 
     this.concurrency = concurrency ?? 1
@@ -202,7 +202,8 @@ class Worker extends Base {
   /** @param {string} messageId */
   async #removeFailed(messageId) {
     try {
-      await this.#store.delete([{ messageId, deadId: await this.#store.deadId() }])
+      const deadId = await this.#store.deadId()
+      if (deadId) await this.#store.delete([{ messageId, deadId }])
     } catch (error) {
       if (!failedWith(error, 403)) return this.#emitError(error)
       warnOnce(`queue ${this.#store.remote.name}: removeOnFail needs queues.get, and queues.messages.delete on the dead-letter queue`)

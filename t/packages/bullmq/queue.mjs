@@ -1,0 +1,252 @@
+// The requests of the module's Queue, also when they fail.
+
+import assert from "node:assert/strict"
+import { it } from "node:test"
+import { Queue as PackageQueue, jobsIn, loadCopy, require, settle, stopClock, times } from "../node/helpers.mjs"
+import { HOUR, connect, dataOf, event, fail, gate, logged, ours, proxied, setUp } from "./helpers.mjs"
+
+const SEND = /^POST .*\/messages(\?|$)/
+const DOWN = [503, '{"error": "unavailable"}']
+const YEARLY = { pattern: "0 3 29 2 *" }
+
+const warnings = (pattern) => logged.filter((line) => pattern.test(line)).length
+const keysOf = async (queue) => (await queue.getJobSchedulers()).map(({ key }) => key).sort()
+
+async function addFailed({ queue, work }, opts) {
+  const worker = work(fail)
+  const [job] = await Promise.all([queue.add("a", 1, opts), event(worker, "failed")])
+  await worker.close()
+  return job
+}
+
+it("one request at a time takes the waiting calls, but only ten with a key, delay or priority", async (test) => {
+  for (const [settings, opts, expected] of [[{}, {}, [100, 5]], [{}, { jobId: "a" }, [10, 95]], [{}, { delay: 1 }, [10, 95]], [{ priorities: true }, {}, [...times(10, () => 10), 5]]]) {
+    const sizes = []
+    let open = 0
+    const queue = await proxied(setUp(test, settings).open, SEND, ({ body }, forward) => {
+      sizes.push(open++ === 0 ? jobsIn(body) : "concurrent")
+      return forward().finally(() => open--)
+    })
+    await Promise.all(times(105, (index) => queue.add("a", "x".repeat(200), index === 3 ? opts : {})))
+    assert.deepEqual(sizes, expected)
+  }
+})
+
+it("jobs with keys keep their order between fast requests", async (test) => {
+  const { queue } = setUp(test)
+  await Promise.all(times(3000, (index) => queue.add("a", index, { jobId: `job-${index}` })))
+  assert.deepEqual(dataOf(await queue.getWaiting()), times(3000, (index) => index))
+  assert.equal(warnings(new RegExp(`${queue.name}: .* jobId can run again`)), 1)
+})
+
+it("a rejected job fails alone, and the others keep their order", async (test) => {
+  const { queue } = setUp(test, { maxMessageBytes: 1024 })
+  const results = await settle([0, "x".repeat(2000), 2, 3n, 4].map((data) => queue.add("a", data)))
+  assert.deepEqual(results.map((result) => result instanceof Error), [false, true, false, true, false])
+  assert.deepEqual(dataOf(await queue.getWaiting()), [0, 2, 4])
+})
+
+it("calls that change the queue take effect in order, and before disconnect() resolves", async (test) => {
+  const { queue, open } = setUp(test)
+  queue.add("a", 1, { jobId: "one" })
+  queue.remove("one")
+  queue.add("a", 2, { jobId: "one" })
+  queue.pause()
+  await queue.disconnect()
+  assert.deepEqual(await Promise.all([open().isPaused(), open().getWaiting().then(dataOf)]), [true, [2]])
+})
+
+for (const [connection, expected] of [[{}, 3], [{ enableOfflineQueue: false }, 2], [{ options: { enableOfflineQueue: false } }, 2]]) {
+  it(`in an outage, waiting calls fail together with the connection ${JSON.stringify(connection)}`, async (test) => {
+    const advance = stopClock(test)
+    let requests = 0
+    const queue = await proxied(() => setUp(test).open({ connection }), SEND, () => {
+      advance([0, 59, 1][requests++] ?? 60)
+      return DOWN
+    })
+    const results = await settle(times(500, () => queue.add("a")))
+    assert.deepEqual([new Set(results.map(({ status }) => status)), requests], [new Set([503]), expected])
+  })
+}
+
+it("a call that joins an outage late has its own 60 seconds", async (test) => {
+  const advance = stopClock(test)
+  const later = []
+  const queue = await proxied(setUp(test).open, SEND, ({ body }, forward) => {
+    if (!body.includes("first")) return forward()
+    later.push(queue.add("later").catch((error) => error))
+    advance(30)
+    return DOWN
+  })
+  await assert.rejects(queue.add("first"), { status: 503 })
+  assert.deepEqual((await Promise.all(later)).map(({ name }) => name), ["QueuesError", "later"])
+})
+
+it("other waiting calls fail together too", async (test) => {
+  const advance = stopClock(test)
+  let requests = 0
+  const queue = await proxied(setUp(test).open, /pause$/, () => {
+    advance(10, requests++)
+    return DOWN
+  })
+  assert.deepEqual([(await settle(times(3, () => queue.pause()))).map(({ status }) => status), requests], [[503, 503, 503], 2])
+  await queue.resume()
+})
+
+it("options are rounded and limited, with one warning", async (test) => {
+  const { queue, stored } = setUp(test, { priorities: true })
+  const options = [{ attempts: 2, backoff: 400 }, { attempts: 4, backoff: { type: "exponential", delay: 5 * HOUR }, priority: 4 }, { attempts: 1e9, priority: 5 }]
+  const jobs = await queue.addBulk([...options, ...options].map((opts) => ({ name: "", opts })))
+  const messages = await Promise.all(jobs.slice(3).map(({ id }) => stored.get(id)))
+  assert.deepEqual(messages.map(({ attributes }) => ["job.attempts", "job.retryDelaysSeconds", "ezgh.priority"].map((name) => attributes[name])),
+    [["2", "1", "9"], ["4", "18000,36000,43200", "5"], ["1000", "0", "5"]])
+  assert.deepEqual([/12 hours/, /limited to 1000/, /share the level 5/, /without a name/].map(warnings), [1, 1, 1, 1])
+})
+
+it("invalid input names its cause, and stores nothing", async (test) => {
+  const { queue, open } = setUp(test)
+  for (const [call, message] of [
+    [() => open({ defaultJobOptions: { lifo: true } }), /"lifo"/],
+    [() => queue.add("a", 1, { priority: 1 }), /settings\[".*"\] = \{ priorities: true \}/],
+    [() => queue.add("a", 1, { repeat: YEARLY }), /"repeat"/],
+    [() => queue.add("a", 1, { deduplication: {} }), /needs an id/],
+    [() => queue.add("a", 1, { own: "x".repeat(1024) }), /options exceed/],
+    [() => queue.addBulk([{ name: "a" }, { name: "a", opts: { deduplication: { id: "d" }, jobId: "j" } }]), /cannot be combined/],
+    [() => queue.getJobs("repeat"), /job type "repeat"/],
+    [() => queue.getDelayedCount(1), /timestamp/],
+    [() => queue.upsertJobScheduler("a", { pattern: "*/5 * * * * *" }), /seconds/],
+    [() => queue.upsertJobScheduler("a", { every: 1500 }), /fraction/],
+    [() => queue.upsertJobScheduler("a", {}), /either/],
+    [() => queue.upsertJobScheduler("a", { ...YEARLY, tz: "Mars" }), /timeZone/],
+    [() => setUp(test, { schedules: [] }).queue.upsertJobScheduler("a", YEARLY), /has schedules in its settings/],
+  ]) await assert.rejects(async () => call(), message)
+  assert.deepEqual([await queue.count(), await keysOf(queue), await queue.removeRepeatable("a", YEARLY)], [0, [], false])
+})
+
+it("a copy of the former adapter shares queues, keys and attributes", async (test) => {
+  const copied = require("../../data/bullmq-0.7.0.cjs")
+  const { name, work } = setUp(test)
+  const opts = [{ jobId: "zoë", attempts: 3 }, { deduplication: { id: "d" } }]
+  for (const [first, second, start] of [[copied, ours, work], [ours, copied, (processor) => new copied.Worker(name, processor)]]) {
+    for (const library of [first, second]) await new library.Queue(`{${name}}`).addBulk(opts.map((opts) => ({ name: "a", opts })))
+    assert.equal(await new ours.Queue(name).count(), 2)
+    const worker = start(() => {})
+    const [[job]] = await Promise.all([event(worker, "completed"), event(worker, "completed", 2)])
+    await worker.close()
+    assert.deepEqual([job.id, job.opts.attempts], ["zoë", 3])
+  }
+})
+
+it("queue names are stable", async () => {
+  for (const [name, prefix, expected] of [["mail", "{shop}", "shop--mail"], ["a.b", "bull", "a_b-2e7336dc"]]) {
+    const { id } = await new ours.Queue(name, { prefix }).add("a")
+    assert.ok(await new PackageQueue(expected).get(id), expected)
+  }
+  await new ours.Queue("x".repeat(200)).add("a")
+  new ours.Queue("mail-dead")
+  assert.equal(warnings(/mail-dead also gets the failed jobs/), 1)
+})
+
+it("a dead-letter queue that others may use is not counted, listed or cleaned", async (test) => {
+  const owner = setUp(test)
+  await owner.queue.waitUntilReady()
+  const guest = setUp(test, { redrivePolicy: { deadLetterQueueId: `${owner.name}-dead` } })
+  const job = await addFailed(guest)
+  for (const { queue } of [owner, guest]) {
+    for (const call of [() => queue.getFailedCount(), () => queue.getFailed(), () => queue.clean(0, 0, "failed")]) await assert.rejects(call, /may hold other queues'/)
+  }
+  assert.equal(await job.getState(), "failed")
+
+  const { queue } = setUp(test, { redrivePolicy: null })
+  await queue.add("a")
+  assert.deepEqual([await queue.getFailedCount(), await queue.getFailed(), await queue.clean(0, 0, "failed")], [0, [], []])
+})
+
+for (const settings of [{}, { priorities: true }, { fairGroups: true }]) {
+  it(`a jobId finds a retry that is due, with ${JSON.stringify(settings)}`, async (test) => {
+    const { queue, stored } = setUp(test, settings)
+    await queue.addBulk(times(40, (index) => ({ name: "a", opts: { jobId: `job-${index}` } })))
+    const { messages } = await stored.request("POST", "/messages/receive", { maxMessages: 10, visibilityTimeoutSeconds: 0 })
+    await stored.request("POST", "/messages/receive", { visibilityTimeoutSeconds: 0 })
+    assert.deepEqual(await Promise.all(messages.map(({ attributes }) => queue.getJobState(attributes["bullmq.jobId"]))), times(10, () => "waiting"))
+  })
+}
+
+it("scans are bounded", async (test) => {
+  const messages = times(100, () => ({ messageId: "", attributes: {}, receiveCount: 1 }))
+  let pages = 0
+  const queue = await proxied(setUp(test).open, /state=/, () => [200, JSON.stringify({ messages, nextPageToken: String(++pages) })])
+  await assert.rejects(queue.getJob("a"), /over 10000 jobs/)
+  await assert.rejects(queue.getJobs("waiting", 0, 9), /over 10000 jobs/)
+  await Promise.all([queue.getWaiting(0, 9), queue.getJobs("waiting", -1, -1)])
+  assert.equal(pages, 101 + 101 + 2)
+})
+
+it("a job that starts during remove() is cancelled", async (test) => {
+  const { open, stored } = setUp(test)
+  const queue = await proxied(open, /delete$/, (request, forward) => stored.request("POST", "/messages/receive", {}).then(forward))
+  await (await queue.add("a")).remove()
+  assert.deepEqual(await queue.getJobs(), [])
+})
+
+it("each call needs only its documented permissions", async (test) => {
+  const context = setUp(test)
+  const { id } = await addFailed(context)
+  for (const [key, call] of Object.entries({
+    send: (queue) => queue.add("a", 1, { jobId: "one" }),
+    count: (queue) => Promise.all([queue.getJobCounts(), queue.isPaused(), queue.getJobSchedulers()]),
+    list: (queue) => Promise.all([queue.getJobs(), queue.getJobState(id)]),
+    retry: async (queue) => (await queue.getJob(id)).retry(),
+    remove: (queue) => Promise.all([queue.remove("one"), queue.drain()]),
+    pause: (queue) => Promise.all([queue.pause(), queue.resume()]),
+    schedule: (queue) => queue.upsertJobScheduler("a", YEARLY),
+  })) {
+    await assert.rejects(call(await connect("QUEUES_KEY", key === "send" ? "key-to-count" : "key-to-send", context.open)), { status: 403, message: /queues\.\w+/ })
+    await call(await connect("QUEUES_KEY", `key-to-${key}`, context.open))
+  }
+})
+
+it("an unchanged scheduler is not written, and the last call wins", async (test) => {
+  const { open, stored } = setUp(test, { priorities: true })
+  let writes = 0
+  const queue = await proxied(open, /^PATCH/, (request, forward) => forward(writes++))
+  const upsert = () => [queue.upsertJobScheduler("a", YEARLY), queue.upsertJobScheduler("b", { every: HOUR }, { opts: { priority: 5000 } })]
+  upsert()
+  queue.upsertJobScheduler("c", YEARLY)
+  queue.removeJobScheduler("c")
+  await queue.close()
+  assert.equal(writes, 4)
+  await Promise.all([...upsert(), queue.removeJobScheduler("c")])
+  assert.deepEqual([writes, (await stored.request("GET")).schedules.map(({ name, overlap }) => `${name} ${overlap}`)], [4, ["a skip", "b skip"]])
+})
+
+it("a scheduler that another process overwrites is written again", async (test) => {
+  const { open, queue } = setUp(test)
+  const [bothHaveRead, bothHaveWritten] = [gate(), gate()]
+  let [reads, writes] = [0, 0]
+  await queue.waitUntilReady()
+  await Promise.all(["a", "b"].map(async (id) => {
+    const own = await proxied(open, /^PATCH/, async (request, forward) => {
+      if (++reads === 2) bothHaveRead.open()
+      const response = await bothHaveRead.then(forward)
+      if (++writes === 2) bothHaveWritten.open()
+      return bothHaveWritten.then(() => response)
+    })
+    await own.upsertJobScheduler(id, YEARLY)
+  }))
+  assert.deepEqual([writes, await keysOf(queue)], [3, ["a", "b"]])
+})
+
+it("a list that arrived late is not written back", async (test) => {
+  const { open, queue } = setUp(test)
+  let delay
+  const slow = await proxied(open, /^GET/, (request, forward) => forward().finally(delay))
+  delay = () => queue.upsertJobScheduler("a", YEARLY)
+  await slow.upsertJobScheduler("b", YEARLY)
+  assert.deepEqual(await keysOf(queue), ["a", "b"])
+})
+
+it("copies of the package share their settings", () => {
+  loadCopy()
+  assert.equal(require("ngx-queues/bullmq").settings, ours.settings)
+})

@@ -1,0 +1,174 @@
+// The module's Worker, when requests, listeners and other workers fail.
+
+import assert from "node:assert/strict"
+import { execFile } from "node:child_process"
+import { describe, it } from "node:test"
+import { setTimeout as sleep } from "node:timers/promises"
+import { promisify } from "node:util"
+import { times, until } from "../node/helpers.mjs"
+import { connect, event, fail, gate, logged, proxied, setUp } from "./helpers.mjs"
+
+const OUTCOMES = Object.entries({ completed: async () => {}, failed: fail })
+const REPORT = /receipts\/(ack|dead-letter)/
+
+/** As if a worker had crashed. */
+const receiveAndAbandon = (stored) => stored.request("POST", "/messages/receive", { visibilityTimeoutSeconds: 0 })
+
+function record(worker) {
+  const seen = []
+  for (const name of ["active", "completed", "failed", "error"]) worker.on(name, () => seen.push(name))
+  return seen
+}
+
+describe("concurrently", { concurrency: true }, () => {
+  for (const [name, processor] of OUTCOMES) {
+    it(`a listener of ${name} can end the process`, async (test) => {
+      const { queue } = setUp(test)
+      await queue.add("a")
+      await promisify(execFile)(process.execPath,
+        ["-e", `new (require("ngx-queues/bullmq").Worker)("${queue.name}", ${processor}).on("${name}", () => process.exit())`])
+      assert.equal(await queue.getJobCountByTypes("active", "waiting"), 0)
+    })
+
+    it(`${name} is emitted although the report's response was lost`, async (test) => {
+      const { queue, work } = setUp(test)
+      let reports = 0
+      const worker = await proxied(() => work(processor), REPORT, (request, forward) => forward().then((response) => reports++ && response))
+      const seen = record(worker)
+      await Promise.all([event(worker, "active"), queue.add("a")])
+      await worker.close()
+      assert.deepEqual([seen, reports], [["active", name], 2])
+    })
+
+    it(`${name} is not emitted for a job that another worker has taken`, async (test) => {
+      const { queue, work, stored } = setUp(test)
+      await queue.add("a")
+      let [reports, seen] = [0]
+      const start = () => {
+        const worker = work(() => processor(worker.close(true)), { lockDuration: 1000 })
+        seen = record(worker)
+        return worker
+      }
+      const worker = await proxied(start, REPORT, async (request, forward) => {
+        if (reports++ > 0) return forward()
+        await stored.request("POST", "/messages/receive", { waitSeconds: 20 })
+      })
+      await until(() => !worker.isRunning())
+      assert.deepEqual(seen, ["active", "error"])
+    })
+
+    it(`${name} comes before the next job, also if its report is slow`, async (test) => {
+      const { queue, work } = setUp(test)
+      const worker = await proxied(() => work(processor), REPORT,
+        (request, forward) => until(async () => await queue.getWaitingCount() === 0).then(forward))
+      const seen = record(worker)
+      await Promise.all([event(worker, name, 2), queue.addBulk(times(2, () => ({ name: "a" })))])
+      assert.deepEqual(seen, ["active", name, "active", name])
+    })
+  }
+
+  it("without a listener of completed, receives carry the acks", async (test) => {
+    const { queue, work, stored } = setUp(test)
+    let acks = 0
+    await queue.addBulk(times(5, () => ({ name: "a" })))
+    await proxied(() => work(() => {}).on("failed", () => {}), REPORT, (request, forward) => forward(acks++))
+    await until(async () => (await stored.request("GET")).totals.acknowledged === 5)
+    assert.equal(acks, 0)
+  })
+
+  it("after a 401, the worker starts again while an earlier job keeps its slot", async (test) => {
+    const { queue, work, held } = setUp(test)
+    let rejections = 0
+    const worker = await proxied(() => work(({ data }) => data && held, { concurrency: 2 }), /receive$/,
+      (request, forward) => rejections-- > 0 ? [401, '{"error": "unauthorized"}'] : forward())
+    await Promise.all([event(worker, "active"), queue.add("a", 1)])
+    rejections = 1
+    assert.equal((await event(worker, "error"))[0].status, 401)
+    assert.ok(worker.isRunning())
+    await Promise.all([event(worker, "active", 2), queue.addBulk([0, 1, 1].map((data) => ({ name: "a", data })))])
+    assert.deepEqual(await queue.getJobCounts("active", "waiting"), { active: 2, waiting: 1 })
+  })
+
+  it("disconnect() ends a worker that cannot start", async (test) => {
+    const worker = setUp(test, { retentionSeconds: 1 }).work(() => {}, { autorun: false })
+    const running = worker.run()
+    assert.match((await event(worker, "error"))[0].message, /retentionSeconds/)
+    await Promise.all([worker.disconnect(), running])
+    assert.equal(worker.isRunning(), false)
+  })
+
+  it("close() waits for a listener of failed, but not forever", async (test) => {
+    const { queue, work } = setUp(test)
+    const shutdown = gate()
+    let hasReported = false
+    const worker = work(fail).on("failed", () => shutdown).on("failed", () => sleep(500).then(() => { hasReported = true }))
+    await Promise.all([event(worker, "failed"), queue.add("a")])
+    await worker.close().then(shutdown.open)
+    assert.ok(hasReported)
+  })
+
+  it("a listener's error fails no job", async (test) => {
+    const { queue, work } = setUp(test)
+    const errors = []
+    const worker = work(() => {}).on("active", () => { throw new Error("active") }).on("completed", fail).on("error", ({ message }) => errors.push(message))
+    await Promise.all([event(worker, "error", 2), queue.add("a")])
+    assert.deepEqual([errors, await queue.getFailedCount()], [["active", "busy"], 0])
+  })
+
+  for (const [crashes, maxStalledCount, reason] of [[1, 1, /^busy$/], [1, 0, /stalled/], [2, 5, /crashing/]]) {
+    it(`attemptsMade stays at attempts after ${crashes} crashes with maxStalledCount: ${maxStalledCount}`, async (test) => {
+      const { queue, work, stored } = setUp(test)
+      await queue.add("a")
+      for (let crash = 0; crash < crashes; crash++) await receiveAndAbandon(stored)
+      const [job] = await event(work(fail, { maxStalledCount }), "failed")
+      for (const { attemptsMade, attemptsStarted, failedReason } of [job, await queue.getJob(job.id)]) {
+        assert.deepEqual([attemptsMade, attemptsStarted], [1, crashes + 1])
+        assert.match(failedReason, reason)
+      }
+      if (maxStalledCount > 1) assert.match(logged.join(), /maxStalledCount above 1/)
+    })
+  }
+
+  it("removeOnFail warns once without its permission, and emits other errors", async (test) => {
+    const { queue, work, name } = setUp(test)
+    await queue.waitUntilReady()
+    for (const [start, errors] of [[() => connect("QUEUES_KEY", "key-to-work", () => work(fail)), 0], [() => proxied(() => work(fail), /delete$/, () => [405, ""]), 2]]) {
+      const worker = await start()
+      const seen = record(worker)
+      await Promise.all([event(worker, "failed", 2), ...times(2, () => queue.add("a", 1, { removeOnFail: true }))])
+      await worker.close()
+      assert.equal(seen.filter((each) => each === "error").length, errors)
+    }
+    assert.equal(logged.filter((line) => line.includes(`${name}: removeOnFail needs`)).length, 1)
+  })
+
+  it("removeOnFail keeps a job whose queue has no dead-letter queue", async (test) => {
+    const { queue, work } = setUp(test, { redrivePolicy: null })
+    const worker = work(fail)
+    const [[error]] = await Promise.all([event(worker, "error"), event(worker, "failed"), queue.add("a", 1, { removeOnFail: true })])
+    assert.match(error.message, /returns in 12 hours/)
+    assert.equal(await queue.getDelayedCount(), 1)
+  })
+
+  it("a limiter keeps its rate", async (test) => {
+    for (const [limiter, rate] of [[{ max: 6, duration: 60_000 }, 0.1], [{ max: 3, duration: 1500 }, 2], [{ max: 1, duration: 250 }, 4]]) {
+      const { queue, work, stored } = setUp(test)
+      await queue.add("a")
+      await event(work(() => {}, { limiter }), "active")
+      const { messages, periodSeconds } = (await stored.request("GET")).rateLimit
+      assert.equal(messages / periodSeconds, rate)
+    }
+  })
+
+  it("a job reports its progress, and gets a signal", async (test) => {
+    const { queue, work, stored } = setUp(test)
+    const aborted = gate()
+    work((job, token, signal) => {
+      signal.addEventListener("abort", aborted.open)
+      return job.updateProgress(40).then(() => aborted)
+    }, { lockDuration: 6000 })
+    const { id } = await queue.add("a")
+    await until(async () => (await queue.getJob(id)).progress === 40)
+    await Promise.all([stored.cancel(id), aborted])
+  })
+})
