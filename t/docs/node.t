@@ -56,6 +56,21 @@ like(script_ok('the handler with retry settings runs', $home,
                join ' ', 'node shop/failure.mjs', $server->url, $server->key),
      qr/notify: Error: status 404/, 'and reports its failure');
 
+spurt("$home/shop/limited.mjs", <<'END');
+import { notify } from "./notify.mjs"
+
+globalThis.fetch = async () => new Response("", { status: 429 })
+for (const minutes of [50, 70]) {
+  const sentAt = new Date(Date.now() - minutes * 60_000).toISOString()
+  await notify.run({ data: {}, sentAt }).catch(({ name }) => console.log(name))
+}
+END
+
+if ($NgxQueues::Packages::PAGES !~ /release/) {
+    is(script_ok('it gets status 429', $home, 'node shop/limited.mjs'), "Postpone\nError\n",
+       'and postpones a job only in its first hour');
+}
+
 script_ok('TypeScript accepts correct calls, and rejects the others', $home,
     "cd shop; cp $top/t/packages/node/types.cts .\n"
     . npm_install('t/tools/lint.d') . '/node_modules/.bin/tsc --strict --noEmit '

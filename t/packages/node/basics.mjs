@@ -107,6 +107,16 @@ describe("concurrently", { concurrency: true }, () => {
     await assert.rejects(new Worker(queue, {}).drain(), /no handler/)
   })
 
+  it("an unknown name has the reason that the server matches, and is escaped in the log", async (test) => {
+    const lines = []
+    const queue = newQueue({ logger: loggerTo(lines) })
+    const [{ messageId }] = await queue.sendMany([{ name: "App\\Zoë" }, { name: "a\nb\x1b[31m\x9b\u2028" }])
+    start(test, new Worker(queue, {}))
+    await until(async () => (await queue.request("GET")).counts.retrying === 2)
+    assert.equal((await queue.get(messageId)).lastFailure, 'worker: App\\Zoë: Error: this worker has no handler for "App\\Zoë"')
+    assert.match(lines.join(), /job (a\\nb\\u001b\[31m\\u009b\\u2028) .* no handler for "\1"/)
+  })
+
   it("a handler that ignores its signal keeps its slot, but not its job", async (test) => {
     const queue = newQueue()
     const [stuck, next] = await queue.sendMany([{ name: "stuck" }, { name: "next" }])

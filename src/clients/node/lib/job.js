@@ -37,7 +37,11 @@ class Job {
   }
 }
 
-/** For the log. The sender chooses the name, so its control characters are escaped. @param {import("..").Job} job */
-const labelOf = ({ name, id }) => `job ${JSON.stringify(name).slice(1, -1)} (${id})`
+/** A job's sender must not add lines or terminal codes to the log. @param {string} text */
+const escapeControls = (text) => text.replace(/[\p{Cc}\u2028\u2029]/gu, (character) =>
+  character < " " ? JSON.stringify(character).slice(1, -1) : `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`)
 
-module.exports = { Job, labelOf }
+/** @param {import("..").Job} job */
+const labelOf = ({ name, id }) => `job ${escapeControls(name)} (${id})`
+
+module.exports = { Job, escapeControls, labelOf }
