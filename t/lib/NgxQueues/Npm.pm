@@ -8,6 +8,7 @@ use strict;
 use warnings;
 
 use Exporter 'import';
+use Fcntl 'LOCK_EX';
 use File::Basename 'basename';
 use File::Compare 'compare';
 use File::Copy 'copy';
@@ -24,6 +25,10 @@ sub npm_install {
     my $dir = "$top/build/" . basename($folder);
     my $lock = "$top/$folder/package-lock.json";
     my $installed = "$dir/node_modules/installed-lock.json";
+
+    # Several test files can need one folder.
+    open my $guard, '<', $lock or die "$lock: $!\n";
+    flock $guard, LOCK_EX or die "flock: $!\n";
 
     return $dir if compare($lock, $installed) == 0;
 
