@@ -94,7 +94,7 @@ it("options that tune Redis cause no warning", (test) => {
   assert.deepEqual(logged.slice(earlier), [])
 })
 
-for (const [typeName, emitted] of [["Queue", "error"], ["Worker", "active closed closing completed error failed paused progress resumed"]]) {
+for (const [typeName, emitted] of [["Queue", "error"], ["Worker", "active closed closing completed error failed paused progress ready resumed"]]) {
   it(`the events of ${typeName}`, async (test) => {
     const { queue, work } = setUp(test)
     const emitter = typeName === "Queue" ? queue : work(() => {}, { autorun: false })
@@ -130,5 +130,6 @@ it("what would stay on Redis throws", () => {
     assert.throws(() => new class extends ours[name] {}(), new RegExp(`does not support.* ${name}\\b`))
   }
   assert.throws(() => new ours.Queue("a").client, /property "client"/)
+  assert.match(logged.join(), /updateData\(\)/)
   assert.throws(() => new ours.Worker("a", "processor.js"), /sandboxed/)
 })

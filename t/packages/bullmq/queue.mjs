@@ -1,6 +1,7 @@
 // The requests of the module's Queue, also when they fail.
 
 import assert from "node:assert/strict"
+import { subscribe, unsubscribe } from "node:diagnostics_channel"
 import { it } from "node:test"
 import { Queue as PackageQueue, jobsIn, loadCopy, require, settle, stopClock, times } from "../node/helpers.mjs"
 import { HOUR, connect, dataOf, event, fail, gate, logged, ours, proxied, setUp } from "./helpers.mjs"
@@ -32,10 +33,17 @@ it("one request at a time takes the waiting calls, but only ten with a key, dela
   }
 })
 
-it("jobs with keys keep their order between fast requests", async (test) => {
+it("requests with keys are a millisecond apart, which keeps their order", async (test) => {
   const { queue } = setUp(test)
-  await Promise.all(times(3000, (index) => queue.add("a", index, { jobId: `job-${index}` })))
-  assert.deepEqual(dataOf(await queue.getWaiting()), times(3000, (index) => index))
+  const moments = []
+  const record = () => moments.push(performance.now())
+  const channels = ["http.client.request.start", "http.client.response.finish"]
+  await queue.waitUntilReady()
+  for (const channel of channels) subscribe(channel, record)
+  await Promise.all(times(500, (index) => queue.add("a", index, { jobId: `job-${index}` })))
+  for (const channel of channels) unsubscribe(channel, record)
+  assert.ok(Math.min(...times(49, (index) => moments[2 * index + 2] - moments[2 * index + 1])) >= 1)
+  assert.deepEqual(dataOf(await queue.getWaiting()), times(500, (index) => index))
   assert.equal(warnings(new RegExp(`${queue.name}: .* jobId can run again`)), 1)
 })
 
@@ -152,7 +160,8 @@ it("a dead-letter queue that others may use is not counted, listed or cleaned", 
   await owner.queue.waitUntilReady()
   const guest = setUp(test, { redrivePolicy: { deadLetterQueueId: `${owner.name}-dead` } })
   const job = await addFailed(guest)
-  for (const { queue } of [owner, guest]) {
+  const renamed = setUp(test, { redrivePolicy: { deadLetterQueueId: owner.name } })
+  for (const { queue } of [owner, guest, renamed]) {
     for (const call of [() => queue.getFailedCount(), () => queue.getFailed(), () => queue.clean(0, 0, "failed")]) await assert.rejects(call, /may hold other queues'/)
   }
   assert.equal(await job.getState(), "failed")
@@ -239,9 +248,9 @@ it("a scheduler that another process overwrites is written again", async (test) 
 
 it("a list that arrived late is not written back", async (test) => {
   const { open, queue } = setUp(test)
-  let delay
-  const slow = await proxied(open, /^GET/, (request, forward) => forward().finally(delay))
-  delay = () => queue.upsertJobScheduler("a", YEARLY)
+  const delays = []
+  const slow = await proxied(open, /^GET/, (request, forward) => forward().finally(delays.pop()))
+  delays.push(() => queue.upsertJobScheduler("a", YEARLY))
   await slow.upsertJobScheduler("b", YEARLY)
   assert.deepEqual(await keysOf(queue), ["a", "b"])
 })

@@ -188,7 +188,7 @@ const SCENARIOS = [{
   async run({ queue, work, held }) {
     const worker = work(({ data }) => data === 1 ? held : null, { autorun: false, concurrency: 2, lockDuration: 60_000 })
     const seen = [worker.isRunning()]
-    await Promise.all([worker.waitUntilReady(), queue.add("a", 1), queue.add("a", 1)])
+    await Promise.all([event(worker, "ready"), worker.waitUntilReady(), queue.add("a", 1), queue.add("a", 1)])
     const running = worker.on("completed", ({ data }) => seen.push(data)).run()
     await event(worker, "active", 2)
     await assert.rejects(worker.run(), /already running/)

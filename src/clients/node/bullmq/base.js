@@ -1,7 +1,6 @@
 "use strict"
 
 const { EventEmitter } = require("node:events")
-const { failedWith } = require("../lib/errors")
 const { rejectMembers, rejectOptions, warnOnce } = require("./unsupported")
 
 /** What Queue and Worker share. */
@@ -25,10 +24,7 @@ class Base extends EventEmitter {
   }
 
   async waitUntilReady() {
-    // A key need not have queues.get.
-    await this.#store.retry(() => this.#store.remote.describe(), this.#store.retryMs).catch((error) => {
-      if (!failedWith(error, 403)) throw error
-    })
+    await this.#store.retry(() => this.#store.reach(), this.#store.retryMs)
   }
 }
 

@@ -4,7 +4,7 @@
 
 const { randomUUID } = require("node:crypto")
 const { performance } = require("node:perf_hooks")
-const { isUncertain, withCallerStack } = require("../lib/errors")
+const { failedWith, isUncertain, withCallerStack } = require("../lib/errors")
 const { MAX_BATCH, MAX_BATCH_BYTES, MAX_LARGE_BATCH } = require("../lib/limits")
 const { encodeKey } = require("../lib/message")
 const { runInOrder, sendInOrder } = require("../lib/outbox")
@@ -70,6 +70,11 @@ class Store {
   request(method, path = "", { body, deadId } = {}) {
     const { connection } = this.remote
     return this.retry(() => deadId ? connection.request(method, `${connection.queuesPath}/${deadId}${path}`, body) : this.remote.requestOrCreate(method, path, body))
+  }
+
+  /** Makes one attempt. The key need not have queues.get. */
+  reach() {
+    return this.remote.describe().catch((error) => failedWith(error, 403) || Promise.reject(error))
   }
 
   /** @returns {Promise<string | undefined>} */

@@ -30,10 +30,17 @@ function warnAboutOptions(owner, options) {
   for (const name in options) if (options[name] && !QUIET_OPTIONS.includes(name)) warnOnce(`the ${owner} option "${name}" has no effect`)
 }
 
+/** It also warns, because a processor's error is not logged. @param {string} name */
+function rejectCall(name) {
+  const error = unsupported(`${name}()`)
+  warnOnce(error.message)
+  throw error
+}
+
 /** Each list is separated by spaces. @param {object} target @param {{ async?: string, sync?: string, getters?: string }} names */
 function rejectMembers(target, { async = "", sync = "", getters = "" }) {
-  for (const name of async.match(/\w+/g) ?? []) defineMethod(target, name, async () => { throw unsupported(`${name}()`) })
-  for (const name of sync.match(/\w+/g) ?? []) defineMethod(target, name, () => { throw unsupported(`${name}()`) })
+  for (const name of async.match(/\w+/g) ?? []) defineMethod(target, name, async () => rejectCall(name))
+  for (const name of sync.match(/\w+/g) ?? []) defineMethod(target, name, () => rejectCall(name))
   for (const name of getters.match(/\w+/g) ?? []) {
     // A subclass can have a field of that name.
     Object.defineProperty(target, name, { get() { throw unsupported(`property "${name}"`) }, set(value) { defineMethod(this, name, value) } })

@@ -48,7 +48,7 @@ class Worker extends Base {
     options = { autorun: true, concurrency: 1, lockDuration: 30_000, maxStalledCount: 1, ...options }
     const { autorun, concurrency, limiter, lockDuration, maxStalledCount, maxStartedAttempts, skipLockRenewal, ...others } = options
     const store = new Store(name, options, { rateLimit: limiter ? rateLimitOf(limiter) : undefined })
-    super("worker", store, options, ["active", "closed", "closing", "completed", "error", "failed", "paused", "progress", "resumed"])
+    super("worker", store, options, ["active", "closed", "closing", "completed", "error", "failed", "paused", "progress", "ready", "resumed"])
     if (typeof processor !== "function") throw unsupported("sandboxed or manual processing")
     rejectOptions({ maxStartedAttempts, skipLockRenewal })
     warnAboutOptions("worker", { ...others, removeOnComplete: null })
@@ -66,6 +66,7 @@ class Worker extends Base {
         this.#onError(error, /** @type {Received} */ (job)).catch((failure) => this.#emitError(failure)),
     }
     if (autorun) this.run()
+    this.#emitReady()
   }
 
   get concurrency() {
@@ -128,6 +129,13 @@ class Worker extends Base {
 
   disconnect() {
     return this.close(true)
+  }
+
+  async #emitReady() {
+    while (!this.closing) {
+      if (await this.#store.reach().catch(() => false)) return this.#notify("ready") // run() reports the errors
+      await sleep(RESTART_MS, null, { ref: false })
+    }
   }
 
   /** @param {boolean} skipsRunningJobs */
