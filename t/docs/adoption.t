@@ -203,6 +203,7 @@ package=$top/src/clients/node
 npm install --install-links "\$package"
 END
 
+    ok(!-l "$dir/shop/node_modules/ngx-queues", 'the application does not need the checkout');
     is(sh('the application runs and exits', <<'END'), "ran check\n", 'without a warning');
 sed -i 's|^// module|module|' shop/bullmq-switch/index.js
 node shop/nest.mjs

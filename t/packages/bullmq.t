@@ -23,7 +23,7 @@ my %permissions = (
     remove   => 'queues.get,queues.messages.peek,queues.messages.delete',
     retry    => 'queues.get,queues.messages.peek,queues.redrive',
     pause    => 'queues.pause',
-    schedule => 'queues.get,queues.update,queues.messages.send',
+    schedule => 'queues.get,queues.update,queues.messages.send,queues.messages.receive',
 );
 
 my $redis = NgxQueues::RedisServer->new(port_only => 1);

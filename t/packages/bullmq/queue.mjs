@@ -54,6 +54,14 @@ it("a rejected job fails alone, and the others keep their order", async (test) =
   assert.deepEqual(dataOf(await queue.getWaiting()), [0, 2, 4])
 })
 
+it("a read waits for earlier calls", async (test) => {
+  const { queue } = setUp(test)
+  queue.addBulk(times(50, (index) => ({ name: "a", opts: { jobId: `job-${index}` } })))
+  queue.pause()
+  const [job, jobs, ...others] = await Promise.all([queue.getJob("job-49"), queue.getWaiting(), queue.count(), queue.getJobState("job-49"), queue.isPaused()])
+  assert.deepEqual([job.id, jobs.length, ...others], ["job-49", 50, 50, "waiting", true])
+})
+
 it("calls that change the queue take effect in order, and before disconnect() resolves", async (test) => {
   const { queue, open } = setUp(test)
   queue.add("a", 1, { jobId: "one" })
@@ -94,7 +102,8 @@ it("other waiting calls fail together too", async (test) => {
   const advance = stopClock(test)
   let requests = 0
   const queue = await proxied(setUp(test).open, /pause$/, () => {
-    advance(10, requests++)
+    requests++
+    advance(60)
     return DOWN
   })
   assert.deepEqual([(await settle(times(3, () => queue.pause()))).map(({ status }) => status), requests], [[503, 503, 503], 2])
@@ -229,30 +238,37 @@ it("an unchanged scheduler is not written, and the last call wins", async (test)
   assert.deepEqual([writes, (await stored.request("GET")).schedules.map(({ name, overlap }) => `${name} ${overlap}`)], [4, ["a skip", "b skip"]])
 })
 
-it("a scheduler that another process overwrites is written again", async (test) => {
-  const { open, queue } = setUp(test)
-  const [bothHaveRead, bothHaveWritten] = [gate(), gate()]
-  let [reads, writes] = [0, 0]
-  await queue.waitUntilReady()
-  await Promise.all(["a", "b"].map(async (id) => {
-    const own = await proxied(open, /^PATCH/, async (request, forward) => {
-      if (++reads === 2) bothHaveRead.open()
-      const response = await bothHaveRead.then(forward)
-      if (++writes === 2) bothHaveWritten.open()
-      return bothHaveWritten.then(() => response)
-    })
-    await own.upsertJobScheduler(id, YEARLY)
-  }))
-  assert.deepEqual([writes, await keysOf(queue)], [3, ["a", "b"]])
+it("a slow process overwrites no other's scheduler", async (test) => {
+  const { name, open, queue, stored } = setUp(test)
+  const [hasRead, mayWrite] = [gate(), gate()]
+  let checks = 0
+  const slow = await proxied(open, /^PATCH/, (request, forward) => {
+    hasRead.open()
+    return mayWrite.then(forward)
+  })
+  loadCopy()
+  const fast = await proxied(() => new (require("ngx-queues/bullmq").Queue)(name), /^GET .*workers$/, (request, forward) => {
+    if (++checks === 3) mayWrite.open()
+    return forward()
+  })
+  await Promise.all([slow.upsertJobScheduler("a", YEARLY), hasRead.then(() => fast.upsertJobScheduler("b", YEARLY)).then(mayWrite.open)])
+  assert.deepEqual([await keysOf(queue), await stored.workers()], [["a", "b"], []])
 })
 
-it("a list that arrived late is not written back", async (test) => {
-  const { open, queue } = setUp(test)
-  const delays = []
-  const slow = await proxied(open, /^GET/, (request, forward) => forward().finally(delays.pop()))
-  delays.push(() => queue.upsertJobScheduler("a", YEARLY))
-  await slow.upsertJobScheduler("b", YEARLY)
-  assert.deepEqual(await keysOf(queue), ["a", "b"])
+it("a scheduler's wait for another process is limited", async (test) => {
+  const advance = stopClock(test)
+  const { open, stored } = setUp(test)
+  await stored.request("POST", "/workers", { workerId: "other", name: "job scheduler update" })
+  const queue = await proxied(open, /^GET .*workers$/, (request, forward) => forward().finally(() => advance(45)))
+  await assert.rejects(queue.upsertJobScheduler("a", YEARLY), /was not changed/)
+})
+
+it("retry() keeps a failed job whose id is in use", async (test) => {
+  const context = setUp(test)
+  const job = await addFailed(context, { jobId: "one" })
+  await context.queue.add("a", 2, { jobId: "one" })
+  await assert.rejects(job.retry(), /an unfinished job has its id/)
+  assert.deepEqual(dataOf(await context.queue.getJobs(["failed", "waiting"])), [1, 2])
 })
 
 it("copies of the package share their settings", () => {

@@ -166,6 +166,19 @@ const SCENARIOS = [{
   },
   expected: [[0, 0, 0, 1, 1], ["is-waiting"], 2],
 }, {
+  title: "a retried job keeps its jobId and priority",
+  settings: { priorities: true },
+  async run(context) {
+    const { queue } = context
+    await runOne(context, "failed", { jobId: "one" })
+    const [job] = await queue.getFailed()
+    await queue.add("a", 2, { priority: 1 })
+    await job.retry()
+    await queue.add("a", 3, { jobId: "one" })
+    return [await job.getState(), await queue.getJobState("one"), await queue.getFailedCount(), await runOrder(context, 2)]
+  },
+  expected: ["waiting", "waiting", 0, [1, 2]],
+}, {
   title: "getJobs() takes a range",
   async run({ queue }) {
     await queue.addBulk(times(5, (data) => ({ name: "a", data })))
@@ -218,13 +231,13 @@ const SCENARIOS = [{
     const next = new Date((await queue.getJobScheduler("year.end")).next).toISOString().slice(5, 16)
     const listed = (await queue.getJobSchedulers()).map(({ key, name, tz, every }) => [key, name, tz, every].join())
     const removed = [await queue.removeJobScheduler("tick"), await queue.removeJobScheduler("tick"), await queue.getJobScheduler("tick")]
-    return [job.name, job.data, job.opts.attempts, job.repeatJobKey, next, listed, removed]
+    return [job.name, job.data, job.opts.attempts, job.opts.repeat.every, job.repeatJobKey, next, listed, removed]
   },
-  expected: ["poll", 5, 3, "tick", "02-28T18:00", ["year.end,year.end,Asia/Tokyo,", "tick,poll,,1000"], [true, false, undefined]],
+  expected: ["poll", 5, 3, 1000, "tick", "02-28T18:00", ["year.end,year.end,Asia/Tokyo,", "tick,poll,,1000"], [true, false, undefined]],
 }, {
   title: "a scheduler uses the process's time zone",
   async run({ queue }) {
-    await queue.upsertJobScheduler("a", YEARLY)
+    await assert.rejects((await queue.upsertJobScheduler("a", YEARLY)).remove(), /belongs to a job scheduler/)
     return new Date((await queue.getJobScheduler("a")).next).getUTCHours()
   },
   expected: 2,

@@ -5,8 +5,8 @@ import { execFile } from "node:child_process"
 import { describe, it } from "node:test"
 import { setTimeout as sleep } from "node:timers/promises"
 import { promisify } from "node:util"
-import { times, until } from "../node/helpers.mjs"
-import { connect, event, fail, gate, logged, proxied, setUp } from "./helpers.mjs"
+import { require, times, until } from "../node/helpers.mjs"
+import { BULLMQ, connect, event, fail, gate, logged, proxied, setUp } from "./helpers.mjs"
 
 const OUTCOMES = Object.entries({ completed: async () => {}, failed: fail })
 const REPORT = /receipts\/(ack|dead-letter)/
@@ -128,6 +128,16 @@ describe("concurrently", { concurrency: true }, () => {
       if (maxStalledCount > 1) assert.match(logged.join(), /maxStalledCount above 1/)
     })
   }
+
+  it("errors that would move a job are named, and so is a maxStalledCount without effect", async (test) => {
+    const { queue, work } = setUp(test)
+    const worker = work(({ name }) => Promise.reject(new (require(BULLMQ)[name])()), { maxStalledCount: 0 })
+    for (const name of ["DelayedError", "RateLimitError", "WaitingChildrenError", "WaitingError"]) {
+      const [[job]] = await Promise.all([event(worker, "failed", 2), queue.add(name, 1, { attempts: 2 })])
+      assert.match(job.failedReason, new RegExp(`does not support BullMQ's ${name}`))
+    }
+    assert.match(logged.join(), /despite maxStalledCount: 0/)
+  })
 
   it("removeOnFail warns once without its permission, and emits other errors", async (test) => {
     const { queue, work, name } = setUp(test)

@@ -24,7 +24,7 @@ class Base extends EventEmitter {
   }
 
   async waitUntilReady() {
-    await this.#store.retry(() => this.#store.reach(), this.#store.retryMs)
+    await this.#store.retry(() => this.#store.reach())
   }
 }
 

@@ -5,8 +5,11 @@ const { jobName } = require("../lib/message")
 const { Store } = require("./store")
 const { defineMethod, rejectMembers, unsupported, warnOnce } = require("./unsupported")
 
-/** @param {string | null | undefined} timestamp */
-const parseTime = (timestamp) => timestamp ? Date.parse(timestamp) : undefined
+/** The server's timestamps have whole seconds. @param {string | null | undefined} timestamp @param {number} earliest */
+const parseTime = (timestamp, earliest) => timestamp ? Math.max(Date.parse(timestamp), earliest) : undefined
+
+/** Removes the names of the job and the error. @param {string | undefined} reason @param {string} prefix */
+const messageOf = (reason, prefix) => reason?.startsWith(prefix) ? reason.slice(prefix.length).replace(/^.*?: /, "") : reason
 
 class Job {
   #store
@@ -36,14 +39,14 @@ class Job {
     this.returnvalue = parseJson(message.reply?.body) ?? null
     /** @type {(string | undefined)[]} */
     this.stacktrace = message.stack ? [message.stack] : []
-    // The id starts with the time in milliseconds, while sentAt has whole seconds.
+    // The id starts with the time in milliseconds.
     this.timestamp = parseInt(messageId.slice(0, 8) + messageId.slice(9, 13), 16) || Date.now()
-    this.processedOn = parseTime(message.firstReceivedAt)
-    this.finishedOn = parseTime(attributes["ezgh.deadLetteredAt"] ?? message.finishedAt)
+    this.processedOn = parseTime(message.firstReceivedAt, this.timestamp)
+    this.finishedOn = parseTime(attributes["ezgh.deadLetteredAt"] ?? message.finishedAt, this.timestamp)
     this.attemptsStarted = Number((type === "failed" ? attributes["ezgh.deadLetterReceiveCount"] : message.receiveCount) ?? 0)
     // A crash gives a job one more receive than its attempts.
     this.attemptsMade = Math.min(this.attemptsStarted, this.opts.attempts) - (type === "active" ? 1 : 0)
-    this.failedReason = (attributes["ezgh.deadLetterReason"] ?? message.lastFailure)?.replace(`worker: ${this.name}: `, "").replace(/^[A-Z]\w*: /, "")
+    this.failedReason = messageOf(attributes["ezgh.deadLetterReason"] ?? message.lastFailure, `worker: ${this.name}: `)
   }
 
   /** @param {import("./queue").Queue} queue @param {string} id */
@@ -73,15 +76,17 @@ class Job {
   }
 
   async remove() {
+    if (this.#messageId.startsWith("repeat:")) throw new Error(`job ${this.id} belongs to a job scheduler; call removeJobScheduler()`)
     if (!await this.#store.remove(() => this.#store.get(this.#messageId))) throw new Error(`job ${this.id} is running, and cannot be removed`)
   }
 
   async retry(state = "failed") {
     if (state !== "failed") throw unsupported(`retry("${state}")`)
     await this.#store.inOrder(async () => {
-      const deadId = await this.#store.deadId()
-      const response = deadId && await this.#store.request("POST", "/redrive", { body: { messageIds: [this.#messageId] }, deadId })
-      if (!response?.moved) throw new Error(`job ${this.id} is not among the failed jobs`)
+      const message = await this.#store.get(this.#messageId)
+      const messageId = message?.type === "failed" && await this.#store.requeue(message)
+      if (!messageId) throw new Error(`job ${this.id} has not failed, or an unfinished job has its id`)
+      this.#messageId = messageId
     })
     Object.assign(this, { failedReason: null, finishedOn: null, processedOn: null })
   }

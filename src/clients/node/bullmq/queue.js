@@ -67,7 +67,7 @@ class Queue extends Base {
   }
 
   close() {
-    return this.closing = Promise.allSettled([this.#store.inOrder(async () => {}), ...this.#scheduling]).then(() => {})
+    return this.closing = Promise.allSettled([this.#store.earlierCalls(), ...this.#scheduling]).then(() => {})
   }
 
   disconnect() {
@@ -83,11 +83,13 @@ class Queue extends Base {
   }
 
   async isPaused() {
+    await this.#store.earlierCalls()
     return (await this.#store.request("GET")).state === "paused"
   }
 
   /** @param {string[]} types */
   async getJobCounts(...types) {
+    await this.#store.earlierCalls()
     const [live, dead] = await Promise.all([this.#store.request("GET"), typesOf(types).includes("failed") && this.#store.describeDead()])
     return Object.fromEntries(typesOf(types).map((type) => [type, countIn(type, type === "failed" ? dead : live)]))
   }
@@ -103,6 +105,7 @@ class Queue extends Base {
 
   /** @param {string | string[] | null} [types] */
   async getJobs(types, start = 0, end = -1, ascending = false) {
+    await this.#store.earlierCalls()
     // A peek starts with the oldest job, so other ranges need the whole list.
     const needed = ascending ? start >= 0 && Number(end) + 1 : end < 0 && -start
     const found = new Map()
@@ -118,12 +121,14 @@ class Queue extends Base {
 
   /** @param {string} id */
   async getJob(id) {
+    await this.#store.earlierCalls()
     const message = await this.#store.find(id)
     return message && new Job(this.#store, message)
   }
 
   /** @param {string} id @returns {Promise<string>} */
   async getJobState(id) {
+    await this.#store.earlierCalls()
     return (await this.#store.find(id))?.type ?? "unknown"
   }
 
@@ -162,6 +167,7 @@ class Queue extends Base {
   async upsertJobScheduler(id, repeat, template) {
     const { body, attributes, priority } = JSON.parse(this.#encode({ ...template, name: template?.name ?? id }).json)
     attributes["bullmq.scheduler"] = id
+    attributes["bullmq.opts"] = JSON.stringify({ ...JSON.parse(attributes["bullmq.opts"] ?? "{}"), repeat })
     await this.#setSchedule(id, { ...timingOf(repeat), body, attributes, priority, overlap: "skip" })
     return new Job(this.#store, { messageId: `repeat:${id}`, body, attributes })
   }

@@ -2,6 +2,7 @@
 
 // BullMQ's job schedulers, as entries of the queue's schedules.
 
+const { randomUUID } = require("node:crypto")
 const { performance } = require("node:perf_hooks")
 const { setTimeout: sleep } = require("node:timers/promises")
 const { isDeepStrictEqual } = require("node:util")
@@ -9,19 +10,16 @@ const { Job } = require("./job")
 const { validName } = require("./options")
 const { rejectOptions, unsupported } = require("./unsupported")
 
+/** @import { RemoteQueue } from "../lib/remote-queue" */
 /** @import { Store } from "./store" */
 /** @typedef {Record<string, any>} Schedule */
 
-// An update replaces the whole list, so another process can undo it with a list that it has read before.
-// A process therefore writes back only a fresh list, and checks its entry once such writes have arrived.
-const FRESH_MS = 100
-const SETTLE_MS = 300
-const MAX_READS = 5
-const MAX_WRITES = 30
+// An update replaces the whole list, so two processes must not edit it together. Reading it back would not help
+// against a slow one. Each checks in under this name, and edits only if it then sees no other such check-in.
+const EDITOR = { workerId: randomUUID(), name: "job scheduler update" }
+// The check-in of a process that has died lasts for a minute.
+const MAX_WAIT_MS = 90_000
 const FIELDS = ["cron", "everySeconds", "timeZone", "body", "attributes", "priority", "overlap"]
-
-/** @type {Map<string, symbol>} The latest unfinished call for each schedule. An earlier one must not undo it. */
-const latestCalls = new Map()
 
 /** @param {Schedule} [one] @param {Schedule} [other] */
 const isSame = (one, other) => FIELDS.every((field) => isDeepStrictEqual(one?.[field] || null, other?.[field] || null))
@@ -37,12 +35,22 @@ function timingOf({ pattern, every, tz, ...others }) {
   return { cron: fields.join(" "), timeZone: tz || Intl.DateTimeFormat().resolvedOptions().timeZone }
 }
 
-/** @param {Store} store @returns {Promise<Schedule[]>} */
-async function readSchedules({ remote }) {
-  for (let reads = 1; ; reads++) {
-    const startedAt = performance.now()
-    const { schedules } = await remote.describe()
-    if (performance.now() - startedAt < FRESH_MS || reads === MAX_READS) return (schedules ?? []).filter((/** @type {Schedule} */ { declared }) => !declared)
+/** @param {RemoteQueue} remote @returns {Promise<Schedule[]>} */
+const readSchedules = async (remote) => ((await remote.describe()).schedules ?? []).filter((/** @type {Schedule} */ { declared }) => !declared)
+
+/** Resolves with false if another process is editing the list. @param {RemoteQueue} remote @param {string} name @param {Schedule} [entry] */
+async function tryToWrite(remote, name, entry) {
+  try {
+    const { listed } = await remote.request("POST", "/workers", EDITOR)
+    /** @type {{ workers: import("..").WorkerStatus[] }} */
+    const { workers } = await remote.request("GET", "/workers")
+    if (!listed) throw new Error(`queue ${remote.name}: a job scheduler cannot change while memory or the list of workers is full`)
+    if (workers.some((worker) => worker.name === EDITOR.name && worker.workerId !== EDITOR.workerId)) return false
+    const others = (await readSchedules(remote)).filter((schedule) => schedule.name !== name)
+    await remote.request("PATCH", "", { priorities: remote.settings.priorities, schedules: entry ? [...others, { name, ...entry }] : others })
+    return true
+  } finally {
+    await remote.request("POST", "/workers", { ...EDITOR, state: "stopped" })
   }
 }
 
@@ -50,40 +58,24 @@ async function readSchedules({ remote }) {
 async function setSchedule(store, id, entry) {
   const { remote } = store
   if (remote.settings.schedules !== undefined) throw new TypeError(`queue ${remote.name} has schedules in its settings, which replace its job schedulers`)
-  const [name, call] = [validName(id, 64), Symbol()]
-  const key = `${remote.url} ${name}`
-  /** @type {Schedule | undefined} */
-  let original
-  latestCalls.set(key, call)
-
-  /** @param {boolean} isFirst */
-  async function writeIfNeeded(isFirst) {
-    const schedules = await readSchedules(store)
-    const stored = schedules.find((schedule) => schedule.name === name)
-    if (isFirst) original ??= stored
-    const isSuperseded = !isFirst && (latestCalls.get(key) !== call || (stored && !isSame(stored, original)))
-    if (isSuperseded || isSame(stored, entry)) return false
-    const others = schedules.filter((schedule) => schedule !== stored)
-    return remote.request("PATCH", "", { priorities: remote.settings.priorities, schedules: entry ? [...others, { name, ...entry }] : others })
-  }
-
-  try {
-    for (let writes = 0; await store.inOrder(() => store.retry(() => writeIfNeeded(writes === 0), store.retryMs), `${remote.url} schedules`);) {
-      if (++writes === MAX_WRITES) throw new Error(`queue ${remote.name}: other processes keep overwriting the schedule ${name}`)
-      await sleep(SETTLE_MS * (1 + Math.random()))
+  const name = validName(id, 64)
+  return store.inOrder(async () => {
+    const deadline = performance.now() + MAX_WAIT_MS
+    for (let backoffMs = 20; performance.now() < deadline; backoffMs = Math.min(2 * backoffMs, 2000)) {
+      const stored = (await store.retry(() => readSchedules(remote))).find((schedule) => schedule.name === name)
+      if (isSame(stored, entry) || await store.retry(() => tryToWrite(remote, name, entry))) return stored !== undefined
+      await sleep(backoffMs * Math.random())
     }
-    return original !== undefined
-  } finally {
-    if (latestCalls.get(key) === call) latestCalls.delete(key)
-  }
+    throw new Error(`queue ${remote.name}: the job scheduler ${name} was not changed, because other processes keep changing theirs`)
+  }, `${remote.url} schedules`)
 }
 
 /** In the order of their next runs. @param {Store} store */
 async function listSchedulers(store) {
-  return (await store.retry(() => readSchedules(store))).map(({ cron, everySeconds, timeZone, nextRunAt, body, ...schedule }) => {
+  return (await store.retry(() => readSchedules(store.remote))).map(({ cron, everySeconds, timeZone, nextRunAt, body, ...schedule }) => {
     const { name, data, opts, repeatJobKey } = new Job(store, { messageId: "", body, attributes: { "ezgh.schedule": schedule.name, ...schedule.attributes } })
     const timing = cron ? { pattern: cron, tz: timeZone } : { every: everySeconds * 1000 }
-    return { key: repeatJobKey, name, next: Date.parse(nextRunAt), ...timing, template: { data, opts } }
+    return { key: repeatJobKey, name, next: Date.parse(nextRunAt), ...timing, template: { data, opts: { ...opts, repeat: undefined } } }
   }).sort((one, other) => one.next - other.next)
 }
 

@@ -13,6 +13,7 @@ const { RemoteQueue, deadNameOf } = require("../lib/remote-queue")
 const { RETRY_MS } = require("../lib/retry")
 const { Sender } = require("../lib/sender")
 const { queueNameOf, settings } = require("./options")
+const { warnOnce } = require("./unsupported")
 
 /** @typedef {Record<string, any>} Message From a peek or a get. Its `type` is BullMQ's state, and `deadId` the dead-letter queue that has it. */
 
@@ -28,18 +29,18 @@ const withType = (message, state, deadId) =>
 class Store {
   #sender
   #sequence = randomUUID()
-  /** @type {{ error: unknown, at: number } | undefined} */
-  #lastOutage
+  /** @type {Map<string, { error: unknown, at: number }>} The latest of each sequence. */
+  #outages = new Map()
 
   /** @param {string} name @param {import("./options").Options} options @param {import("..").QueueSettings} [defaults] */
   constructor(name, { connection, prefix }, defaults) {
     this.name = name
     this.prefix = prefix || "bull"
     this.remote = new RemoteQueue(queueNameOf(name, prefix), { ...defaults, ...settings[name] }, {})
-    this.retryMs = (connection?.options ?? connection)?.enableOfflineQueue === false ? RETRY_MS : OFFLINE_RETRY_MS
+    const retryMs = (connection?.options ?? connection)?.enableOfflineQueue === false ? RETRY_MS : OFFLINE_RETRY_MS
     this.#sender = new Sender(this.remote, true)
     // A request is retried for as long as its latest call allows, so the calls must be close together.
-    this.#sender.limits = { sends: MAX_LARGE_BATCH, bytes: MAX_BATCH_BYTES, ageMs: 1000, retryMs: this.retryMs }
+    this.#sender.limits = { sends: MAX_LARGE_BATCH, bytes: MAX_BATCH_BYTES, ageMs: 1000, retryMs }
   }
 
   /** @param {string} json @param {import("..").SendOptions} options */
@@ -53,16 +54,22 @@ class Store {
   /** Runs after the earlier sends and changes. In an outage, the waiting ones fail together. @template T @param {() => Promise<T>} change */
   inOrder(change, sequence = /** @type {string} */ (this.#sequence)) {
     return withCallerStack(() => runInOrder(sequence, ({ calledAt }) => {
-      if (this.#lastOutage && this.#lastOutage.at > calledAt) throw this.#lastOutage.error
+      const outage = this.#outages.get(sequence)
+      if (outage && outage.at > calledAt) throw outage.error
       return change().catch((error) => {
-        if (isUncertain(error)) this.#lastOutage = { error, at: performance.now() }
+        if (isUncertain(error)) this.#outages.set(sequence, { error, at: performance.now() })
         throw error
       })
     }))
   }
 
+  earlierCalls() {
+    return this.inOrder(async () => {})
+  }
+
   /** @template T @param {() => Promise<T>} attempt */
-  retry(attempt, retryMs = RETRY_MS) {
+  retry(attempt) {
+    const { retryMs } = this.#sender.limits
     return withCallerStack(() => this.remote.connection.limiter.run(attempt, { calledAt: performance.now(), retryMs }, this.remote.url))
   }
 
@@ -124,11 +131,26 @@ class Store {
     const { messages: [unreceived] } = await this.request("GET", `/messages?key=${encodeURIComponent(String(encodeKey(id)))}`)
     const found = unreceived ? withType(unreceived, unreceived.deliverAt ? "delayed" : "visible") : await this.get(String(id))
     if (found) return found
-    // A key finds no job that has started. Among the visible jobs, a peek lists those first.
-    for await (const message of this.peek(["inFlight", "visible"])) {
-      if (message.attributes["bullmq.jobId"] === id) return message
-      if (message.receiveCount === 0) return undefined
+    // A key finds no job that has started. Among the visible jobs, a peek lists those first, and they can start again meanwhile.
+    for (const state of ["inFlight", "visible", "inFlight"]) {
+      for await (const message of this.peek([state])) {
+        if (message.attributes["bullmq.jobId"] === id) return message
+        if (state === "visible" && message.receiveCount === 0) break
+      }
     }
+  }
+
+  /** Resolves with the job's next messageId, or with nothing if it stays. @param {Message} dead @returns {Promise<string | undefined>} */
+  async requeue({ messageId, deadId, body, attributes: stored }) {
+    const key = encodeKey(stored["bullmq.jobId"])
+    if (!key) return (await this.request("POST", "/redrive", { body: { messageIds: [messageId] }, deadId })).moved > 0 ? messageId : undefined
+    // A redrive would not restore the key.
+    const attributes = Object.fromEntries(Object.entries(stored).filter(([name]) => !name.startsWith("ezgh.")))
+    const priority = Number(stored["ezgh.priority"] ?? 0)
+    const [sent] = await this.#sender.post(() => JSON.stringify({ body, attributes, priority, key, ifExists: "keepUnfinished" }), {})
+    if (sent.duplicate) return undefined
+    await this.delete([{ messageId, deadId }])
+    return sent.messageId
   }
 
   /** @param {Message[]} messages Up to 100, from one queue. */
@@ -140,7 +162,8 @@ class Store {
   remove(lookUp) {
     return this.inOrder(async () => {
       const message = await lookUp()
-      if (message && message.type !== "active") await this.delete([message])
+      if (message?.type === "completed") warnOnce("a completed job is not removed before its finishedRetentionSeconds")
+      else if (message && message.type !== "active") await this.delete([message])
       return message?.type !== "active"
     })
   }

@@ -32,15 +32,14 @@ function warnAboutOptions(owner, options) {
 
 /** It also warns, because a processor's error is not logged. @param {string} name */
 function rejectCall(name) {
-  const error = unsupported(`${name}()`)
-  warnOnce(error.message)
-  throw error
+  warnOnce(`BullMQ's ${name}() is not supported`)
+  throw unsupported(`${name}()`)
 }
 
 /** Each list is separated by spaces. @param {object} target @param {{ async?: string, sync?: string, getters?: string }} names */
 function rejectMembers(target, { async = "", sync = "", getters = "" }) {
   for (const name of async.match(/\w+/g) ?? []) defineMethod(target, name, async () => rejectCall(name))
-  for (const name of sync.match(/\w+/g) ?? []) defineMethod(target, name, () => rejectCall(name))
+  for (const name of sync.match(/\w+/g) ?? []) defineMethod(target, name, () => { throw unsupported(`${name}()`) })
   for (const name of getters.match(/\w+/g) ?? []) {
     // A subclass can have a field of that name.
     Object.defineProperty(target, name, { get() { throw unsupported(`property "${name}"`) }, set(value) { defineMethod(this, name, value) } })
@@ -50,4 +49,4 @@ function rejectMembers(target, { async = "", sync = "", getters = "" }) {
 /** Like a class's method, it is not enumerable. @param {object} target @param {string} name @param {(this: any, ...args: any[]) => unknown} value */
 const defineMethod = (target, name, value) => Object.defineProperty(target, name, { value, configurable: true, writable: true })
 
-module.exports = { defineMethod, rejectMembers, rejectOptions, unsupported, warnAboutOptions, warnOnce }
+module.exports = { defineMethod, rejectCall, rejectMembers, rejectOptions, unsupported, warnAboutOptions, warnOnce }

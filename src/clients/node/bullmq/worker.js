@@ -11,7 +11,7 @@ const { OutageLog } = require("../lib/retry")
 const { Base } = require("./base")
 const { Job } = require("./job")
 const { Store } = require("./store")
-const { rejectMembers, rejectOptions, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
+const { rejectCall, rejectMembers, rejectOptions, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
 
 /** @import { Options } from "./options" */
 /** @typedef {import("../lib/job").Job & Pick<import("..").Job, "outcome">} Received */
@@ -166,12 +166,16 @@ class Worker extends Base {
     const job = this.#jobOf(received)
     const delivery = deliveryOf(received)
     if (delivery.ended) return
-    if (this.opts.maxStalledCount === 0 && job.attemptsStarted > job.opts.attempts) throw new PermanentError("job stalled more than allowable limit")
+    if (this.opts.maxStalledCount === 0) {
+      if (job.opts.attempts > 1) warnOnce("despite maxStalledCount: 0, a job with attempts left runs again after a crash")
+      if (job.attemptsStarted > job.opts.attempts) throw new PermanentError("job stalled more than allowable limit")
+    }
     this.#notify("active", job, "waiting")
     try {
       // A signal is expensive, so BullMQ too passes it only to a function that has the parameter.
       job.returnvalue = await processor.call(this, job, undefined, processor.length > 2 ? received.signal : undefined)
     } catch (/** @type {any} */ error) {
+      if (typeof error?.message === "string" && /^bullmq:(moved|rateLimit)/.test(error.message)) rejectCall(error.name)
       throw isUnrecoverable(error) ? new PermanentError(error.message, { cause: error }) : error
     }
     if (this.listenerCount("completed") > 0 && !delivery.ended) {
