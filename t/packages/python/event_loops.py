@@ -10,7 +10,8 @@ import uuid
 from unittest import mock
 
 from helpers import WithQueue, main
-from ngx_queues import JobError, Queue, QueuesError, _threads, current_job
+from ngx_queues import (JobError, Queue, QueuesError, Worker, _threads,
+                        current_job)
 
 tenant = contextvars.ContextVar("tenant")
 background = set()
@@ -157,6 +158,30 @@ class InALoop(WithQueue, unittest.IsolatedAsyncioTestCase):
             with (self.assertLogs("ngx_queues", "ERROR"),
                   self.assertRaisesRegex((TypeError, QueuesError), text)):
                 await worker.serve()
+
+    async def test_serve_rejects_an_unknown_queue(self):
+        with (self.assertLogs("ngx_queues", "ERROR"),
+              self.assertRaisesRegex(ValueError, "no queue 'typo'")):
+            await self.worker({"job": self.wait_at_gate}).serve("typo")
+
+    async def test_named_queues_keep_the_workers_order_and_weights(self):
+        async def order_of_jobs(queues):
+            async def record(job):
+                order.append(job.data)
+                if len(order) == 6:
+                    worker.stop()
+
+            order, worker = [], Worker(queues, {"job": record})
+            for queue, data in zip([a, a, a, a, b, b, c], "aaaabbc"):
+                queue.send("job", data)
+            await worker.serve(b.name, a.name)
+            return "".join(order)
+
+        a, b, c = (Queue(self.queue.name + suffix) for suffix in "abc")
+        self.assertEqual(await order_of_jobs([c, a, b]), "aaaabb")
+        self.assertEqual(await order_of_jobs([
+            {"queue": c, "weight": 4}, {"queue": a, "weight": 2},
+            {"queue": b, "weight": 1}]), "abaaba")
 
     async def test_drain_runs_async_tasks(self):
         worker = self.worker()

@@ -2,6 +2,8 @@
 
 import multiprocessing
 import os
+import subprocess
+import sys
 import threading
 import time
 import unittest
@@ -16,6 +18,14 @@ def until(condition):
         assert time.monotonic() < deadline, "the condition stayed false"
         time.sleep(0.01)
     return value
+
+
+def start_python(test, *arguments, **options):
+    """The process is killed at the end of the test."""
+    process = subprocess.Popen([sys.executable, *arguments], **options)
+    test.addCleanup(process.communicate)
+    test.addCleanup(process.kill)
+    return process
 
 
 class WithQueue:

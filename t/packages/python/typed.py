@@ -15,6 +15,7 @@ def bill(order: int) -> str:
 
 
 id: str = bill.using(delay_seconds=timedelta(1)).send(order=1)["message_id"]
+bill.using(queue=queue, priority=1).send(1)
 queue.send_many([{"name": "a", "data": bill(1).upper(), "key": "k"}])
 
 Queue("q", prioritis=True)  # type: ignore
@@ -22,6 +23,7 @@ Queue("q", schedules=[{"name": "a", "timezone": "UTC"}])  # type: ignore
 Worker(queue, {"b": {"run": print, "retries": 3}})  # type: ignore
 worker.task(retries=3)  # type: ignore
 bill.send("1")  # type: ignore
+bill.using(queue="q")  # type: ignore
 bill.using(delay=1)  # type: ignore
 queue.send("a", delay=1)  # type: ignore
 queue.send("a")["messageId"]  # type: ignore

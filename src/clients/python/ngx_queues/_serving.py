@@ -29,13 +29,15 @@ FIRST_WARNING_SECONDS = 5
 NEXT_WARNING_SECONDS = 60
 
 
-async def serve(worker: "Worker", loop: Loop) -> None:
+async def serve(worker: "Worker", loop: Loop,
+                queue_names: tuple[str, ...]) -> None:
     tasks: set[asyncio.Task[Outcome]] = set()
     in_event_loop = functools.partial(
         asyncio.get_running_loop().call_soon_threadsafe,
         context=contextvars.copy_context())
     dispatcher = Dispatcher(
-        worker, loop, lambda: TaskExecutor(worker, in_event_loop, tasks))
+        worker, loop, lambda: TaskExecutor(worker, in_event_loop, tasks),
+        queue_names)
     ended = asyncio.wrap_future(_in_thread(dispatcher.run))
 
     cancellation = None

@@ -56,11 +56,13 @@ class Task(Generic[P, R]):
             pass
         return Task, (self._function, self._name, self._queue, self._options)
 
-    def using(self, **options: "Unpack[SendOptions]") -> "Task[P, R]":
-        """Returns a copy that sends with these options of `Queue.send()`."""
+    def using(self, *, queue: Queue | None = None,
+              **options: "Unpack[SendOptions]") -> "Task[P, R]":
+        """Returns a copy with this queue and options of `Queue.send()`."""
         merged = self._options.copy()
         merged.update(options)
-        return Task(self._function, self._name, self._queue, merged)
+        return Task(self._function, self._name,
+                    choose_queue(queue, self._queue), merged)
 
     def send(self, /, *args: P.args, **kwargs: P.kwargs) -> SendResult:
         return self._queue.send(self._name, self._data(args, kwargs),
@@ -83,6 +85,12 @@ class Task(Generic[P, R]):
             raise PermanentError("the data must be an object of arguments")
         function: Callable[..., Any] = self._function
         return function(**_map(_decode, job.data or {}))
+
+
+def choose_queue(queue: Queue | None, default: Queue) -> Queue:
+    if not isinstance(queue, Queue | None):
+        raise TypeError(f"queue must be a Queue, not {queue!r}")
+    return queue or default
 
 
 def _map(convert: Callable[[Any], Any],

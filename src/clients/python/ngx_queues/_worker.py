@@ -1,6 +1,7 @@
 """The worker's public interface."""
 
 import contextlib
+import functools
 import inspect
 import os
 import select
@@ -19,7 +20,7 @@ from ._lease import Lease, OnError, report_body
 from ._loop import Loop
 from ._queue import Queue
 from ._runner import Runner
-from ._tasks import P, R, Task
+from ._tasks import P, R, Task, choose_queue
 from ._types import HandlerOptions
 
 if TYPE_CHECKING:
@@ -136,38 +137,43 @@ class Worker:
         """
         if callable(name):
             return self.task(queue=queue, **options)(name)
-        if not isinstance(queue, Queue | None):
-            raise TypeError(f"queue must be a Queue, not {queue!r}")
+        chosen = choose_queue(queue, self._queues[0][0])
 
         def register(function: Callable[P, R]) -> Task[P, R]:
             job_name = function.__name__ if name is None else name
-            task = Task(function, job_name, queue or self._queues[0][0], {})
+            task = Task(function, job_name, chosen, {})
             self.handler(job_name, **options)(task._run)
             return task
 
         return register
 
-    def run(self) -> None:
-        """Runs jobs in child processes.
+    def run(self, *queue_names: str) -> None:
+        """Runs the jobs of these queues, or else of all, in child processes.
 
         It ends after `stop()` or, in the main thread, SIGTERM or SIGINT.
         """
+        self._check_queue_names(queue_names)
         with (self._running("run()") as loop,
               _on_signal(signal.SIGTERM, self.stop),
               _on_signal(signal.SIGINT, self._stop_or_hurry)):
             from ._children import Child  # needs Unix
 
-            Dispatcher(self, loop, lambda: Child(
-                self._application, self._cleanup_seconds > 0)).run()
+            new_child = functools.partial(Child, self._application,
+                                          self._cleanup_seconds > 0)
+            Dispatcher(self, loop, new_child, queue_names).run()
 
-    async def serve(self) -> None:
-        """Runs async handlers in this loop until `stop()` or a cancellation."""
+    async def serve(self, *queue_names: str) -> None:
+        """Runs async handlers in this loop until `stop()` or a cancellation.
+
+        It serves these queues, or else all.
+        """
         from ._serving import serve  # imports asyncio
 
         try:
+            self._check_queue_names(queue_names)
             self._check_servable()
             with self._running("serve()") as loop:
-                await serve(self, loop)
+                await serve(self, loop, queue_names)
         except Exception:
             # Applications await this task only at their own shutdown.
             log.exception("The worker has stopped; correct this and restart it")
@@ -212,6 +218,14 @@ class Worker:
             self._loop = None
             self._is_stopping = False
             self._stop_requests = 0
+
+    def _check_queue_names(self, names: tuple[str, ...]) -> None:
+        allowed = [queue.name for queue, _ in self._queues]
+        for name in names:
+            check_name("queue", name)
+            if name not in allowed:
+                raise ValueError(f"The worker has no queue {name!r}. "
+                                 f"Allowed: {', '.join(allowed)}")
 
     def _check_servable(self) -> None:
         if (self._max_jobs_per_child
