@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import functools
 import pickle
 import subprocess
 import sys
@@ -63,6 +64,25 @@ class Functions(WithQueue, unittest.TestCase):
             self.send(each)
         self.assertRaisesRegex(PermanentError, "object of arg", worker.drain)
         self.assertEqual(seen, [data, NOON, 0])
+
+    def test_a_decorator_can_supply_an_argument(self):
+        def welcome(user, session):
+            return [user, session]
+
+        @functools.wraps(welcome)
+        def with_session(**arguments):
+            return welcome(**{"session": "supplied", **arguments})
+
+        worker = self.worker()
+        task, plain = worker.task(with_session), worker.task("plain")(welcome)
+        sent = task.send(user=7), task.send(8, "own")
+        worker.drain()
+        self.assertEqual(
+            [self.queue.result(each["message_id"]) for each in sent],
+            [[7, "supplied"], [8, "own"]])
+        self.assertRaisesRegex(TypeError, "'session'.* by name", task.send, 7)
+        self.assertRaisesRegex(TypeError, "'usr'$", task.send, usr=7)
+        self.assertRaisesRegex(TypeError, "'session'$", plain.send, user=7)
 
     def test_using_returns_a_copy(self):
         task = Worker(Queue("first")).task(queue=self.queue)(retry)

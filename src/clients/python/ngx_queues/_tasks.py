@@ -73,10 +73,17 @@ class Task(Generic[P, R]):
                                        **self._options)
 
     def _data(self, args: Any, kwargs: Any) -> dict[str, Any]:
+        # A decorator can supply arguments, and so shift the positions.
+        is_decorated = hasattr(self._function, "__wrapped__")
         try:
-            self._signature.bind(*args, **kwargs)
+            if is_decorated and not args:
+                self._signature.bind_partial(**kwargs)
+            else:
+                self._signature.bind(*args, **kwargs)
         except TypeError as error:
-            raise TypeError(f"{self._name}: {error}") from None
+            hint = ("; if a decorator supplies an argument, pass the others "
+                    "by name" if is_decorated and args else "")
+            raise TypeError(f"{self._name}: {error}{hint}") from None
         return _map(_encode,
                     dict(zip(self._signature.parameters, args), **kwargs))
 
