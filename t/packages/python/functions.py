@@ -1,11 +1,14 @@
 """Functions as jobs, Retry, tracebacks, arguments, and systems without fork."""
 
+import builtins
 import contextlib
 import datetime
 import functools
 import pickle
+import re
 import subprocess
 import sys
+import threading
 import traceback
 import unittest
 import uuid
@@ -27,6 +30,25 @@ def fail_deeply(job, depth=150):
     if depth == 0:
         raise ValueError((lambda: "unpicklable") if job.data else "")
     fail_deeply(job, depth - 1)
+
+
+class NoUser(Exception):
+    def __init__(self, user):
+        super().__init__(f"no user {user}")
+
+
+def fail_with(job):
+    def look_up():
+        raise KeyError(7) from OSError()
+
+    try:
+        look_up()
+    except KeyError as error:
+        if job.data == "group":
+            raise builtins.ExceptionGroup("all", [error]) from None
+        if job.data == "hidden cause":
+            raise ValueError() from None
+        raise NoUser(7) if job.data == "changing" else ValueError()
 
 
 class Functions(WithQueue, unittest.TestCase):
@@ -143,7 +165,40 @@ class Functions(WithQueue, unittest.TestCase):
             self.assertEqual((type(error), len(others), last.name),
                              (kind, 99, "fail_deeply"))
             self.assertIn("raise ValueError", last.line)
-            self.assertIn("raise ValueError", str(error.__cause__))
+            self.assertIn("in _call_handler", str(error.__cause__))
+
+    def default_log_of(self, kind):
+        worker = Worker(self.queue, {"job": fail_with})
+        thread = threading.Thread(target=worker.run)
+        self.addCleanup(thread.join)
+        self.addCleanup(worker.stop)
+        self.send(kind, attempts=1)
+        with self.assertLogs("ngx_queues", "ERROR") as logs:
+            thread.start()
+            [text] = until(lambda: logs.output)
+        frames = traceback.extract_tb(logs.records[0].exc_info[2])
+        self.assertEqual(frames[-1].name, "fail_with")  # for error trackers
+        self.assertEqual(text.count("in _call_handler"), 1, text)
+        return text
+
+    def test_the_log_has_one_traceback_without_a_hidden_cause(self):
+        self.assertEqual(
+            re.findall(r"(?m)^\w+", self.default_log_of("hidden cause")),
+            ["ERROR", "Traceback", "ValueError"])
+
+    def test_the_log_has_each_cause_once(self):
+        self.assertEqual(
+            re.findall(r"(?m)^\w+Error|in look_up", self.default_log_of("")),
+            ["OSError", "in look_up", "KeyError", "ValueError"])
+
+    def test_the_log_has_a_message_that_pickling_changes(self):
+        self.assertIn("NoUser: no user 7\n", self.default_log_of("changing"))
+
+    @unittest.skipUnless(hasattr(builtins, "ExceptionGroup"), "needs 3.11")
+    def test_the_log_has_the_stacks_within_a_group(self):
+        self.assertEqual(
+            re.findall(r"OSError\n|in look_up", self.default_log_of("group")),
+            ["OSError\n", "in look_up"])
 
     def test_retry_seconds_limits_a_send(self):
         with (mock.patch("ngx_queues._http.Exchange",

@@ -7,7 +7,7 @@ import re
 import traceback
 import types
 from collections.abc import Iterator
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 from ._errors import PermanentError, Postpone, Retry
 from ._http import encode
@@ -25,7 +25,7 @@ MAX_STACK_CHARACTERS = 1_700
 
 
 class HandlerTraceback(Exception):
-    """The cause of an exception from a child process, with its full text."""
+    """The text that an exception lost on leaving a child, mainly its causes."""
 
 
 @dataclasses.dataclass
@@ -78,23 +78,50 @@ class Outcome:
             pickled = pickle.dumps(self.error)
         except Exception:
             pickled = b""
-        text = "".join(traceback.format_exception(self.error))
-        return {**vars(self), "error": (pickled, text, _frames_of(self.error))}
+        return {**vars(self), "error": (pickled, _Details.of(self.error))}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         vars(self).update(state)
         if state["error"]:
-            pickled, text, frames = state["error"]
-            cause = HandlerTraceback("\n" + text.rstrip())
+            pickled, details = state["error"]
             try:
-                error = pickle.loads(pickled)
-                error.__cause__ = cause
-                error.with_traceback(_traceback_of(frames))
+                self.error = details.add_to(pickle.loads(pickled))
             except Exception:
-                error = RuntimeError(self.reason)
-                error.__cause__ = cause
-                error.with_traceback(_traceback_of(frames))
-            self.error = error
+                self.error = details.add_to(RuntimeError(self.reason))
+
+
+class _Details(NamedTuple):
+    """The parts of a traceback. None repeats another."""
+
+    frames: list[Frame]
+    causes: str
+    remainder: str
+
+    @classmethod
+    def of(cls, error: BaseException) -> "_Details":
+        report = traceback.TracebackException.from_exception(error,
+                                                             compact=True)
+        cause = report.__cause__ or report.__context__
+        return cls(_frames_of(error), "".join(cause.format()) if cause else "",
+                   _remainder_of(report))
+
+    def add_to(self, copy: BaseException) -> BaseException:
+        text = self.causes
+        # Pickling can change a message, and drops the stacks within a group.
+        if self.remainder != _remainder_of(
+                traceback.TracebackException.from_exception(copy)):
+            text += "\n" + self.remainder
+        if text:
+            copy.__cause__ = HandlerTraceback("\n" + text.strip("\n"))
+        return copy.with_traceback(_traceback_of(self.frames))
+
+
+def _remainder_of(report: traceback.TracebackException) -> str:
+    """The message, notes, members of a group, and frames beyond MAX_FRAMES."""
+    del report.stack[-MAX_FRAMES:]
+    # With chain=False, the members of a group would lose their causes too.
+    vars(report).update(__cause__=None, __context__=None)
+    return "".join(report.format())
 
 
 def _frames_of(error: BaseException) -> list[Frame]:
