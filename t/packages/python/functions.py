@@ -143,6 +143,21 @@ class Functions(WithQueue, unittest.TestCase):
         ]:
             self.assertRaisesRegex((TypeError, ValueError), text, call)
 
+    def test_an_unknown_name_is_escaped(self):
+        self.queue.send("a\n\x1b[31m\x7f\x85\x9b\u2028\u2029é")
+        with self.assertRaises(LookupError) as raised:
+            self.worker().drain()
+        self.assertEqual(str(raised.exception).partition(" for ")[2],
+                         r"a\n\x1b[31m\x7f\x85\x9b\u2028\u2029é")
+
+    def test_the_reason_that_the_server_matches_for_no_handler(self):
+        for name in "invoice", "App\\Jobs 'a' \"b\"", "größe\u3000請求\u200c":
+            id = self.queue.send(name)["message_id"]
+            self.assertRaises(LookupError, self.worker().drain)
+            self.assertEqual(self.queue.get(id)["last_failure"],
+                             f"worker: {name}: LookupError: "
+                             f"this worker has no handler for {name}")
+
     def test_retry_uses_an_attempt(self):
         later, now = self.send(90.25), self.send(-1, attempts=3)
         self.start(retry)
