@@ -10,7 +10,7 @@ import uuid
 from unittest import mock
 
 from helpers import WithQueue, main
-from ngx_queues import (JobError, Queue, QueuesError, Worker, _threads,
+from ngx_queues import (JobError, Queue, QueuesError, Worker, _http, _threads,
                         current_job)
 
 tenant = contextvars.ContextVar("tenant")
@@ -233,6 +233,36 @@ class InALoop(WithQueue, unittest.IsolatedAsyncioTestCase):
     async def test_queues_take_turns_to_wait_for_results(self):
         self.assertEqual(await self.order_of_calls("RESULTS", Queue.aresult),
                          "abcabaa")
+
+    async def test_a_full_queue_holds_up_no_other(self):
+        full = Queue(f"{self.queue.name}-full", max_backlog=1, retry_seconds=60)
+        full.send("job")
+        with mock.patch.object(_http, "backoff", return_value=60) as backoff:
+            sends = [asyncio.create_task(full.asend("job")) for _ in range(32)]
+            await until(lambda: len(backoff.call_args_list) == 32)
+            await asyncio.wait_for(self.queue.asend("job"), 30)
+        self.assertTrue(all([send.cancel() for send in sends]))
+
+    async def test_asend_stores_a_job_once_if_a_response_is_lost(self):
+        def lose_the_first(exchange, finish=_http.Exchange.finish):
+            self.seen.append(finish(exchange))
+            if len(self.seen) == 1:
+                raise QueuesError("no response")
+            return self.seen[-1]
+
+        self.queue.configure()
+        with (mock.patch.object(_http.Exchange, "finish", lose_the_first),
+              mock.patch.object(_http, "_free_slots", {}) as free_slots,
+              mock.patch.object(_http, "REUSE_SLOT_SECONDS", 600)):
+            await self.queue.asend("job")
+        self.assertEqual(self.queue.request("GET")["counts"]["visible"], 1)
+        self.assertEqual([*free_slots.values()], [[]])
+
+    async def test_retry_seconds_limits_asend(self):
+        full = Queue(self.queue.name, max_backlog=1, retry_seconds=0.1)
+        full.send("job")
+        with self.assertRaisesRegex(QueuesError, " 429 "):
+            await full.asend("job")
 
     async def test_a_send_that_got_no_thread_is_not_stored_later(self):
         with mock.patch.object(_threads, "SENDS", _threads.Pool(1)):
