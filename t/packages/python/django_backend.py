@@ -8,6 +8,7 @@ import subprocess
 import sys
 import unittest
 import uuid
+from unittest import mock
 
 import django
 from asgiref.sync import async_to_sync, sync_to_async
@@ -50,7 +51,9 @@ class Backend(unittest.TestCase):
         os.environ["QUEUES_PROJECT"] = f"o/{uuid.uuid4()}"
         self.signals = []
         for name in "enqueued", "started", "finished":
-            getattr(signals, f"task_{name}").connect(self.on_signal)
+            signal = getattr(signals, f"task_{name}")
+            signal.connect(self.on_signal)
+            self.addCleanup(signal.disconnect, self.on_signal)
 
     def on_signal(self, task_result, **others):
         connections["default"].ensure_connection()  # fails in an event loop
@@ -137,6 +140,27 @@ class Backend(unittest.TestCase):
             self.assertEqual(kept.id, "")
         kept.refresh()
         self.assertEqual(Queue("default").request("GET")["totals"]["sent"], 2)
+
+    @with_options(on_commit=True)
+    def test_on_commit_needs_no_database_outside_a_transaction(self):
+        signals.task_enqueued.disconnect(self.on_signal)
+        database = connections["default"]
+        database.close()
+        with mock.patch.dict(database.settings_dict, NAME=f"{__file__}/db"):
+            self.assertTrue(tasks.repeat.enqueue().id)
+
+    @with_options(on_commit=True)
+    def test_on_commit_rejects_a_manual_transaction(self):
+        def check():
+            with contextlib.closing(connections["default"]):
+                self.assertRaises(transaction.TransactionManagementError,
+                                  tasks.repeat.enqueue)
+
+        transaction.set_autocommit(False)
+        check()
+        with mock.patch.dict(connections["default"].settings_dict,
+                             AUTOCOMMIT=False):
+            check()
 
     def test_messages_of_other_senders(self):
         def send(*job):

@@ -68,7 +68,7 @@ class Backend(BaseTaskBackend):
                    enqueued_at=now)
             signals.task_enqueued.send(type(self), task_result=result)
 
-        if self.options.get("on_commit"):
+        if self.options.get("on_commit") and _is_in_transaction():
             transaction.on_commit(send)
         else:
             send()
@@ -136,6 +136,14 @@ class Backend(BaseTaskBackend):
                 raise ImproperlyConfigured(
                     f"TASKS[{self.alias!r}] has no {kind} {name!r}. "
                     f"Allowed: {', '.join(allowed)}")
+
+
+def _is_in_transaction() -> bool:
+    """on_commit() would connect to the database to find out."""
+    database = transaction.get_connection()
+    autocommits = (database.settings_dict["AUTOCOMMIT"]
+                   if database.connection is None else database.autocommit)
+    return bool(database.in_atomic_block or not autocommits)
 
 
 def _level(priority: int) -> int:
