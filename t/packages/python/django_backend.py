@@ -102,6 +102,19 @@ class Backend(unittest.TestCase):
             self.assertEqual((result.status, result.attempts, result.args),
                              ("FAILED", 1, [is_built_in]))
             self.assertIs(result.errors[0].exception_class, kind)
+            self.assertTrue(result.enqueued_at <= result.started_at
+                            == result.last_attempted_at <= result.finished_at)
+
+    def test_the_duration_of_a_failure(self):
+        result = self.finish(tasks.fail.enqueue(True))
+        record = Queue("default").get(result.id.partition(":")[2])
+        record.update(sent_at="2030-01-01T00:00:00Z",
+                      finished_at="2030-01-01T00:00:05Z")
+        for record["run_milliseconds"], seconds in (1_500, 1.5), (5_900, 5):
+            with mock.patch.object(Queue, "get", return_value=record):
+                result.refresh()
+            self.assertEqual(result.finished_at - result.started_at,
+                             datetime.timedelta(seconds=seconds))
 
     @with_options(tasks={"*": {"delays_seconds": [0], "attempts": 5},
                          "shop.tasks.fail": {"attempts": 2}})

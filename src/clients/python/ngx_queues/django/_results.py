@@ -45,6 +45,10 @@ def stored_result(task: Task, id: str, job: JobStatus) -> TaskResult:
                         job["receive_count"])
     finished_at = _time(reply.get("finishedAt") or job.get("finished_at"))
     started_at = _time(reply.get("startedAt") or job.get("first_received_at"))
+    if finished_at and not started_at and "run_milliseconds" in job:
+        # A failed task has no reply, and its record's times are whole seconds.
+        duration = datetime.timedelta(milliseconds=job["run_milliseconds"])
+        started_at = max(result.enqueued_at, finished_at - duration)
     update(result, status=STATUSES.get(job["state"], TaskResultStatus.READY),
            started_at=started_at, last_attempted_at=started_at,
            finished_at=finished_at, _return_value=reply.get("value"))
