@@ -15,7 +15,7 @@ my $server = NgxQueues::Server->new(workers => 2, http => 'queues_backlog o/pack
 
 local $ENV{TZ} = 'Asia/Tokyo';
 
-unittest_ok($server, $python, 'django_backend');
+unittest_ok($server, $python, $_) for qw/django_backend django_project/;
 
 $server->finish;
 done_testing;

@@ -1,7 +1,9 @@
 """What the tests of this folder share. ../python.t provides their broker."""
 
+import contextlib
 import multiprocessing
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -21,10 +23,14 @@ def until(condition):
 
 
 def start_python(test, *arguments, **options):
-    """The process is killed at the end of the test."""
-    process = subprocess.Popen([sys.executable, *arguments], **options)
-    test.addCleanup(process.communicate)
-    test.addCleanup(process.kill)
+    """Its process group is killed at the end of the test."""
+    def kill():
+        with process, contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+
+    process = subprocess.Popen([sys.executable, *arguments], **options,
+                               start_new_session=True)
+    test.addCleanup(kill)
     return process
 
 

@@ -2,6 +2,7 @@
 
 import contextlib
 import fcntl
+import importlib
 import multiprocessing
 import os
 import pickle
@@ -39,11 +40,14 @@ class Inheritance(NamedTuple):
     """What a child that was not forked gets from its parent."""
 
     pickled_application: bytes
+    modules: list[str]
     loggers: list[_logs.LoggerState]
     log_pipe: Connection
 
     def take(self) -> Application:
         application: Application = pickle.loads(self.pickled_application)
+        for name in self.modules:
+            importlib.import_module(name)
         os.set_inheritable(self.log_pipe.fileno(), False)
         _logs.forward(self.loggers, self.log_pipe)
         return application

@@ -35,7 +35,8 @@ class Child:
         else:
             pickled = _pickle_application(self._application)
             self._logs = _logs.Receiver()
-            payload = Inheritance(pickled, _logs.describe_loggers(),
+            payload = Inheritance(pickled, _django.imported_modules(),
+                                  _logs.describe_loggers(),
                                   self._logs.child_pipe)
 
         self._is_ready = False

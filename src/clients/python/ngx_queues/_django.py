@@ -18,6 +18,16 @@ def set_up() -> None:
         importlib.import_module("django").setup()
 
 
+def imported_modules() -> list[str]:
+    """Such a child also needs these, for their tasks and signal receivers."""
+    if not is_set_up():
+        return []
+    urls = getattr(sys.modules["django.conf"].settings, "ROOT_URLCONF", "")
+    tasks = [f"{each.name}.tasks"
+             for each in sys.modules["django.apps"].apps.get_app_configs()]
+    return [name for name in (urls, *tasks) if name in sys.modules]
+
+
 def close_connections() -> None:
     """Processes that share a connection would read each other's rows."""
     if not is_set_up():

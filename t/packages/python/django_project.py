@@ -1,0 +1,101 @@
+"""queues_worker in a project, whose files each test writes."""
+
+import os
+import tempfile
+import textwrap
+import unittest
+import uuid
+from pathlib import Path
+
+from helpers import start_python, until
+from ngx_queues import Queue
+
+RECEIVER = """
+    from store.reports import built
+
+    built.connect(lambda **others: __name__, weak=False)
+"""
+FILES = {
+    "manage.py": """
+        import multiprocessing, os
+        from django.core.management import execute_from_command_line
+
+        if __name__ == "__main__":
+            multiprocessing.set_start_method(os.environ["PYTHON_MODE"])
+            execute_from_command_line()
+    """,
+    "settings.py": """
+        INSTALLED_APPS = ["ngx_queues.django", "store", "audit"]
+        ROOT_URLCONF = "urls"
+        TASKS = {"default": {"BACKEND": "ngx_queues.django.Backend"}}
+    """,
+    "urls.py": RECEIVER + "    urlpatterns = []",
+    "audit/tasks.py": RECEIVER,
+    "store/reports.py": """
+        from django.dispatch import Signal
+
+        built = Signal()
+
+        def build():
+            return [name for _, name in built.send(None)]
+    """,
+    "store/tasks.py": """
+        from django.tasks import task
+        from . import reports
+
+        build = task(reports.build)
+
+        @task
+        def rebuild():
+            return reports.build()
+    """,
+}
+
+
+class Project(unittest.TestCase):
+    def setUp(self):
+        os.environ["QUEUES_PROJECT"] = f"o/{uuid.uuid4()}"
+        self.queue = Queue("default", finished_retention_seconds=600)
+        self.root = Path(tempfile.mkdtemp())
+        for name, text in FILES.items():
+            self.append(name, text)
+
+    def append(self, name, text):
+        path = self.root / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with path.open("a") as file:
+            print(textwrap.dedent(text), file=file)
+
+    def manage(self, *arguments, method="forkserver"):
+        return start_python(
+            self, "manage.py", *arguments, cwd=self.root, env=os.environ | {
+                "DJANGO_SETTINGS_MODULE": "settings", "PYTHON_MODE": method})
+
+    def value_of(self, task):
+        return self.queue.result(self.queue.send(task)["message_id"])["value"]
+
+    def test_a_child_has_the_receivers_of_its_parent(self):
+        self.manage("queues_worker")
+        self.assertEqual(self.value_of("store.tasks.rebuild"),
+                         ["urls", "audit.tasks"])
+
+    def test_a_child_has_no_other_receivers(self):
+        self.manage("queues_worker", "--skip-checks", method="spawn")
+        self.assertEqual(self.value_of("store.reports.build"), ["audit.tasks"])
+
+    def test_no_job_waits_for_the_imports_of_a_child(self):
+        self.append("audit/tasks.py", """
+            import multiprocessing, pathlib, signal
+
+            if multiprocessing.parent_process():
+                pathlib.Path("importing").touch()
+                signal.pause()
+        """)
+        id = self.queue.send("store.tasks.rebuild")["message_id"]
+        self.manage("queues_worker")
+        until((self.root / "importing").exists)
+        self.assertEqual(self.queue.get(id)["state"], "visible")
+
+
+if __name__ == "__main__":
+    unittest.main()
