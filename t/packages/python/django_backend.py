@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import datetime
+import gc
 import os
 import subprocess
 import sys
@@ -187,6 +188,21 @@ class Backend(unittest.TestCase):
         self.assertRaises(PermanentError, backend.worker().drain)
         for id in foreign, "", "123", "default:1", "x" + bare, "a/b:c", None:
             self.assertRaises(TaskResultDoesNotExist, backend.get_result, id)
+
+    def test_unknown_tasks_cause_no_import_and_at_most_one_scan(self):
+        with mock.patch("gc.get_referrers", wraps=gc.get_referrers) as scan:
+            for name in "this.s", "shop.tasks.sync_to_async":
+                id = "default:" + Queue("default").send(name)["message_id"]
+                with self.assertRaises(TaskResultDoesNotExist):
+                    backend.get_result(id)
+        self.assertLessEqual(scan.call_count, 1)
+        self.assertRaisesRegex(LookupError, "handler", backend.worker().drain)
+        self.assertNotIn("this", sys.modules)
+
+    def test_serve_rejects_a_synchronous_task_of_its_own_backend(self):
+        with (self.assertLogs("ngx_queues", "ERROR"),
+              self.assertRaisesRegex(TypeError, "repeat would block")):
+            asyncio.run(backend.worker().serve())
 
     def test_misspelled_options(self):
         for options in ({"typo": 1}, {"queues": {"typo": {}}},

@@ -15,6 +15,10 @@ RECEIVER = """
 
     built.connect(lambda **others: __name__, weak=False)
 """
+TWO_BACKENDS = """
+    TASKS["queues"] = TASKS["default"]
+    TASKS["default"] = {"BACKEND": "django.tasks.backends.dummy.DummyBackend"}
+"""
 FILES = {
     "manage.py": """
         import multiprocessing, os
@@ -71,6 +75,9 @@ class Project(unittest.TestCase):
             self, "manage.py", *arguments, cwd=self.root, env=os.environ | {
                 "DJANGO_SETTINGS_MODULE": "settings", "PYTHON_MODE": method})
 
+    def shell(self, code):
+        return self.manage("shell", "--command", textwrap.dedent(code))
+
     def value_of(self, task):
         return self.queue.result(self.queue.send(task)["message_id"])["value"]
 
@@ -95,6 +102,40 @@ class Project(unittest.TestCase):
         self.manage("queues_worker")
         until((self.root / "importing").exists)
         self.assertEqual(self.queue.get(id)["state"], "visible")
+
+    def test_a_task_of_another_backend(self):
+        self.append("settings.py", TWO_BACKENDS)
+        sender = self.shell("""
+            from store.tasks import build
+            build.using(backend="queues").enqueue()
+        """)
+        self.assertEqual(sender.wait(), 0)
+        id = self.queue.request("GET", "/messages")["messages"][0]["messageId"]
+        self.manage("queues_worker", "--backend", "queues")
+        self.queue.result(id)
+        reader = self.shell(f"""
+            from django.tasks import task_backends
+            result = task_backends["queues"].get_result("default:{id}")
+            assert result.return_value == ["urls", "audit.tasks"]
+        """)
+        self.assertEqual(reader.wait(), 0)
+
+    def test_serve_omits_the_synchronous_tasks_of_another_backend(self):
+        self.append("settings.py", TWO_BACKENDS)
+        self.append("store/tasks.py", """
+            @task
+            async def ping():
+                return "pong"
+        """)
+        self.shell("""
+            import asyncio
+            from django.tasks import task_backends
+            asyncio.run(task_backends["queues"].worker().serve())
+        """)
+        id = self.queue.send("store.tasks.rebuild")["message_id"]
+        self.assertEqual(self.value_of("store.tasks.ping"), "pong")
+        self.assertIn("no handler",
+                      until(lambda: self.queue.get(id).get("last_failure")))
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ from unittest import mock
 from ngx_queues import Queue, QueuesError, Worker, _http
 from ngx_queues._children import Child
 from ngx_queues._dispatcher import Dispatcher
+from ngx_queues._lease import leases_of
 from ngx_queues._loop import Loop
 from ngx_queues._outcomes import Outcome
 from ngx_queues._slot import Slot
@@ -83,9 +84,10 @@ class Package(unittest.TestCase):
         while not slot.is_free():
             slot.read(loop.wait(slot.executor.descriptors()))
         self.queue.send("a")
-        [lease] = slot.leases = worker._leases(
-            self.queue,
-            self.queue.request("POST", "/messages/receive", {}), print)
+        [lease] = slot.leases = leases_of(
+            self.queue.name,
+            self.queue.request("POST", "/messages/receive", {}),
+            worker._policies, print)
 
         slot.advance(is_stopping=False)
         slot.executor._pipe.poll(None)
@@ -100,7 +102,8 @@ class Package(unittest.TestCase):
         for _ in range(receives):
             response = queue.request("POST", "/messages/receive", {
                 "maxMessages": 2, "visibilityTimeoutSeconds": 0})
-        dispatcher = Dispatcher(Worker(queue, {"a": id}), mock.Mock(), None)
+        worker = Worker(queue, {"a": id})
+        dispatcher = Dispatcher(worker, mock.Mock(), None, worker._policies, ())
         dispatcher._slots = [mock.Mock(leases=[])]
         [source] = dispatcher._sources
         dispatcher._assign(source, response)

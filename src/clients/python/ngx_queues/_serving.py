@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from . import _django
 from ._dispatcher import Dispatcher
 from ._errors import log
-from ._handlers import Call, Job
+from ._handlers import Call, Job, Policy
 from ._loop import Loop
 from ._outcomes import Outcome
 from ._slot import Exit
@@ -29,7 +29,7 @@ FIRST_WARNING_SECONDS = 5
 NEXT_WARNING_SECONDS = 60
 
 
-async def serve(worker: "Worker", loop: Loop,
+async def serve(worker: "Worker", loop: Loop, policies: dict[str, Policy],
                 queue_names: tuple[str, ...]) -> None:
     tasks: set[asyncio.Task[Outcome]] = set()
     in_event_loop = functools.partial(
@@ -37,7 +37,7 @@ async def serve(worker: "Worker", loop: Loop,
         context=contextvars.copy_context())
     dispatcher = Dispatcher(
         worker, loop, lambda: TaskExecutor(worker, in_event_loop, tasks),
-        queue_names)
+        policies, queue_names)
     ended = asyncio.wrap_future(_in_thread(dispatcher.run))
 
     cancellation = None

@@ -1,9 +1,10 @@
 """Keeps a forked child off the connections in SQLAlchemy's pools."""
 
 import copy
-import gc
 import sys
 from typing import Any
+
+from ._heap import find_instances
 
 
 def empty_pools() -> list[object]:
@@ -19,7 +20,7 @@ def empty_pools() -> list[object]:
     pool_class = sys.modules["sqlalchemy.pool"].QueuePool
 
     former: list[object] = []
-    for each in _instances(engine_class, pool_class):
+    for each in find_instances(engine_class, pool_class):
         if isinstance(each, pool_class):  # it may have no engine
             former.append(_empty(each))
         elif isinstance(each.pool, pool_class):
@@ -34,18 +35,3 @@ def _empty(pool: Any) -> object:
     # In SQLAlchemy 1.4, recreated listeners deadlock an asynchronous engine.
     vars(pool).update(vars(pool.recreate()), dispatch=pool.dispatch)
     return former
-
-
-def _instances(*bases: type) -> list[Any]:
-    """SQLAlchemy keeps no list of its engines and pools."""
-    classes = list(bases)
-    for each in classes:
-        classes += each.__subclasses__()
-
-    # Applications call gc.freeze() before a fork, which hides their objects.
-    was_frozen = gc.get_freeze_count() > 0
-    gc.unfreeze()
-    referrers = gc.get_referrers(*classes)
-    if was_frozen:
-        gc.freeze()
-    return [each for each in referrers if type(each) in classes]

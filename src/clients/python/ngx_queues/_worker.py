@@ -15,8 +15,7 @@ from ._errors import (MAX_ATTEMPTS, MAX_DELAY_SECONDS, QueuesError,
                       check_integer, check_name, check_number, log)
 from ._handlers import (Application, Around, Function, Handler, Job, Lifespan,
                         Policy)
-from ._http import Json
-from ._lease import Lease, OnError, report_body
+from ._lease import Lease, OnError, leases_of, report_body
 from ._loop import Loop
 from ._queue import Queue
 from ._runner import Runner
@@ -66,6 +65,8 @@ class Worker:
         self._application = Application(
             {}, _hook("around", around), _hook("lifespan", lifespan))
         self._policies: dict[str, Policy] = {}
+        # serve() leaves these jobs to other workers, instead of failing.
+        self._omitted_by_serve: set[str] = set()
         self._loop: Loop | None = None
         self._is_stopping = False
         self._stop_requests = 0  # a second one ends the wait for running jobs
@@ -160,7 +161,7 @@ class Worker:
 
             new_child = functools.partial(Child, self._application,
                                           self._cleanup_seconds > 0)
-            Dispatcher(self, loop, new_child, queue_names).run()
+            Dispatcher(self, loop, new_child, self._policies, queue_names).run()
 
     async def serve(self, *queue_names: str) -> None:
         """Runs async handlers in this loop until `stop()` or a cancellation.
@@ -171,9 +172,9 @@ class Worker:
 
         try:
             self._check_queue_names(queue_names)
-            self._check_servable()
+            policies = self._servable_policies()
             with self._running("serve()") as loop:
-                await serve(self, loop, queue_names)
+                await serve(self, loop, policies, queue_names)
         except Exception:
             # Applications await this task only at their own shutdown.
             log.exception("The worker has stopped; correct this and restart it")
@@ -227,15 +228,18 @@ class Worker:
                 raise ValueError(f"The worker has no queue {name!r}. "
                                  f"Allowed: {', '.join(allowed)}")
 
-    def _check_servable(self) -> None:
+    def _servable_policies(self) -> dict[str, Policy]:
         if (self._max_jobs_per_child
                 or self._application.lifespan is not contextlib.nullcontext):
             raise TypeError("serve() has no children; remove lifespan and "
                             "max_jobs_per_child, or use run()")
-        for name, handler in self._application.functions.items():
-            if not _is_async(_own_code(handler)):
+        policies = {name: policy for name, policy in self._policies.items()
+                    if name not in self._omitted_by_serve}
+        for name in policies or self._policies:
+            if not _is_async(_own_code(self._application.functions[name])):
                 raise TypeError(f"The handler of {name} would block the event "
                                 "loop; make it async, or use run()")
+        return policies
 
     def _stop_or_hurry(self) -> None:
         self._stop_requests += 1
@@ -246,7 +250,7 @@ class Worker:
         # The longest timeout replaces heartbeats, also at a breakpoint.
         response = queue.request("POST", "/messages/receive", {
             "waitSeconds": 0, "visibilityTimeoutSeconds": MAX_DELAY_SECONDS})
-        leases = self._leases(queue, response, on_error)
+        leases = leases_of(queue.name, response, self._policies, on_error)
         for lease in leases:
             try:
                 if lease.prepare():
@@ -256,12 +260,6 @@ class Worker:
                     lease.release()
                 _report(queue, lease)
         return bool(leases)
-
-    def _leases(self, queue: Queue, response: Json,
-                on_error: OnError) -> list[Lease]:
-        return [Lease(queue.name, message, response.get("keepsFinished", False),
-                      self._policies, on_error)
-                for message in response["messages"]]
 
     def _wake(self) -> None:
         if loop := self._loop:

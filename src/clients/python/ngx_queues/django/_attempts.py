@@ -6,7 +6,7 @@ import traceback
 from typing import Any
 
 from asgiref.sync import sync_to_async
-from django.tasks import Task, TaskContext, TaskResultStatus, signals
+from django.tasks import TaskContext, TaskResultStatus, signals
 from django.tasks.base import TaskError
 from django.utils import timezone
 from django.utils.json import normalize_json
@@ -15,12 +15,11 @@ from .._errors import Interrupted, PermanentError
 from .._handlers import Job
 from .._http import Json, encode
 from .._outcomes import Outcome
+from ._registry import add_tasks_of_other_backends, known_tasks
 from ._results import new_result, update
 
 # The limit of a queue that was created without the package
 MAX_REPLY_BYTES = 256 * 1024
-
-known_tasks: dict[str, Task] = {}  # a message can name only these
 
 
 def run(alias: str, module: str, job: Job) -> Json:
@@ -50,6 +49,8 @@ class Attempt:
             raise PermanentError("the data must be an object with args and "
                                  "kwargs")
         importlib.import_module(module)  # for a child that was not forked
+        if job.name not in known_tasks:
+            add_tasks_of_other_backends()
         task = known_tasks[job.name].using(queue_name=job.queue, backend=alias)
         self._job = job
         self._backend = task.get_backend()

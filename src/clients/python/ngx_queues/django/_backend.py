@@ -12,7 +12,6 @@ from django.tasks import Task, TaskResult, signals
 from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.exceptions import TaskResultDoesNotExist
 from django.utils import timezone
-from django.utils.module_loading import autodiscover_modules
 
 from .._errors import QueuesError
 from .._http import Json
@@ -20,7 +19,8 @@ from .._messages import new_message
 from .._queue import DAY, MAX_MESSAGE_BYTES, Queue, is_queue_name
 from .._types import JobStatus
 from .._worker import Worker
-from ._attempts import known_tasks, run, run_async
+from ._attempts import run, run_async
+from ._registry import discover_tasks, discover_tasks_once, known_tasks
 from ._results import new_result, reply_of, stored_result, update
 
 DEFAULT_LEVEL = 4
@@ -80,7 +80,7 @@ class Backend(BaseTaskBackend):
         # The record of a compressed job has no name.
         path = job and reply_of(job).get("task", job["name"])
         if path and path not in known_tasks:
-            autodiscover_modules("tasks")
+            discover_tasks_once()
         if not job or path not in known_tasks:
             raise TaskResultDoesNotExist(result_id)
         task = known_tasks[str(path)].using(queue_name=name, backend=self.alias)
@@ -88,7 +88,7 @@ class Backend(BaseTaskBackend):
 
     def worker(self, *queue_names: str) -> Worker:
         """Returns a worker for these queues, or else for all."""
-        autodiscover_modules("tasks")
+        discover_tasks()
         options = self.options.get("tasks", {})
         self._check("task", options, ["*", *known_tasks])
         self._check("queue", queue_names, self._names)
@@ -107,6 +107,8 @@ class Backend(BaseTaskBackend):
                 TASK_DEFAULTS | options.get("*", {}) | options.get(path, {})))
             register(functools.partial(run_async if is_async else run,
                                        self.alias, task.func.__module__))
+            if not is_async and task.backend != self.alias:
+                worker._omitted_by_serve.add(path)
         return worker
 
     def _queue(self, name: str) -> Queue:
