@@ -137,6 +137,27 @@ class Project(unittest.TestCase):
         self.assertIn("no handler",
                       until(lambda: self.queue.get(id).get("last_failure")))
 
+    def test_the_reloader_restarts_a_worker(self):
+        def has_restarted():
+            # The reloader misses a change before its first scan.
+            if first in (ids := worker_ids()):
+                (self.root / "store/reports.py").touch()
+            return ids and first not in ids
+
+        def worker_ids():
+            return [each["worker_id"] for each in self.queue.workers()]
+
+        self.shell("""
+            from django.core.management import call_command
+            from django.utils import autoreload
+            autoreload.run_with_reloader(call_command, "queues_worker")
+        """)
+        self.assertIn("audit.tasks", self.value_of("store.tasks.rebuild"))
+        [first] = until(worker_ids)
+        self.append("store/reports.py", "def build(): return 'edited'")
+        until(has_restarted)
+        self.assertEqual(self.value_of("store.tasks.rebuild"), "edited")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,10 +1,14 @@
 """Workers as whole programs. This file is also the program that it starts."""
 
+import logging
 import multiprocessing
 import os
 import sys
+import tempfile
+import threading
 import unittest
 import uuid
+from pathlib import Path
 
 from helpers import start_python, until
 from ngx_queues import Queue, Worker
@@ -26,8 +30,42 @@ def send_by_default():
     return worker_pid.send()
 
 
+@worker.task
+def wait_until_deleted(id):
+    until(lambda: emails.get(id)["state"] == "deleted")
+
+
 def run(*queue_names):
     worker.run(*queue_names)
+
+
+def start_thread(is_daemon):
+    """Returns when the worker has a job."""
+    logging.basicConfig(level=logging.INFO, stream=sys.stdout)
+    threading.Thread(target=worker.run, daemon=is_daemon).start()
+    until(lambda: emails.request("GET")["counts"]["inFlight"])
+
+
+def exit_with_a_daemon_thread():
+    start_thread(is_daemon=True)
+    if (pid := os.fork()) == 0:
+        sys.exit()  # must not wait for the parent's worker
+    os.waitpid(pid, 0)
+
+
+def exit_after_get_logger():
+    start_thread(is_daemon=True)
+    multiprocessing.get_logger()
+
+
+def exit_from_a_process():
+    multiprocessing.get_context("spawn").Process(target=start_thread,
+                                                 args=[True]).start()
+
+
+def exit_with_an_ordinary_thread():
+    start_thread(is_daemon=False)
+    print("The main thread ends", flush=True)
 
 
 def result(queue, sent):
@@ -57,6 +95,28 @@ class Programs(unittest.TestCase):
         export = worker_pid.using(queue=exports).using(attempts=1).send()
         self.assertEqual([result(emails, email), result(exports, export)],
                          [mailer.pid, exporter.pid])
+
+    def finish_a_job_after(self, text, function):
+        gate = emails.send("gate", delay_seconds=600)["message_id"]
+        sent = wait_until_deleted.send(gate)
+        with tempfile.NamedTemporaryFile() as output:
+            process = self.start(function, stdout=output)
+            until(lambda: text in Path(output.name).read_text())
+        emails.cancel(gate)
+        result(emails, sent)
+        return process
+
+    def test_the_exit_stops_a_worker_in_a_daemon_thread(self):
+        for function in (exit_with_a_daemon_thread, exit_after_get_logger,
+                         exit_from_a_process):
+            with self.subTest(function.__name__):
+                process = self.finish_a_job_after("Shutting down", function)
+                self.assertEqual(process.wait(60), 0)
+
+    def test_a_worker_in_an_ordinary_thread_continues(self):
+        process = self.finish_a_job_after("The main thread ends",
+                                          exit_with_an_ordinary_thread)
+        self.assertEqual(result(emails, worker_pid.send()), process.pid)
 
 
 if __name__ == "__main__":

@@ -5,11 +5,16 @@ percentages and one Outcome. The parent sends jobs, the reason of an
 interruption before its signal, and None to request the exit.
 """
 
+import atexit
 import contextlib
 import multiprocessing
+import multiprocessing.util
 import os
 import pickle
 import signal
+import sys
+import threading
+from collections.abc import Callable, Iterator
 
 from . import _django, _logs
 from ._child_main import Inheritance, main, private_pipes
@@ -116,6 +121,29 @@ class Child:
             return f"exited with status {status}"
         names = {each.value: each.name for each in signal.Signals}
         return f"was killed by {names.get(-status, f'signal {-status}')}"
+
+
+@contextlib.contextmanager
+def stop_at_exit(stop: Callable[[], None]) -> Iterator[None]:
+    """multiprocessing would wait forever for the children of a daemon thread.
+
+    Its exit function was registered on import, and so runs after this one.
+    """
+    def stop_and_wait() -> None:
+        if os.getpid() == pid:
+            stop()
+            has_ended.wait()
+
+    pid, has_ended = os.getpid(), threading.Event()
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(has_ended.set)
+        cleanup.callback(atexit.unregister, atexit.register(stop_and_wait))
+        if threading.current_thread().daemon:
+            # multiprocessing.get_logger() reverses that order, and in older
+            # versions, a multiprocessing.Process runs no atexit functions.
+            cleanup.callback(multiprocessing.util.Finalize(
+                None, stop_and_wait, exitpriority=sys.maxsize).cancel)
+        yield
 
 
 def _pickle_application(application: Application) -> bytes:

@@ -152,16 +152,19 @@ class Worker:
         """Runs the jobs of these queues, or else of all, in child processes.
 
         It ends after `stop()` or, in the main thread, SIGTERM or SIGINT.
+        In a daemon thread, the interpreter's exit has the effect of `stop()`.
         """
         self._check_queue_names(queue_names)
         with (self._running("run()") as loop,
               _on_signal(signal.SIGTERM, self.stop),
               _on_signal(signal.SIGINT, self._stop_or_hurry)):
-            from ._children import Child  # needs Unix
+            from ._children import Child, stop_at_exit  # needs Unix
 
             new_child = functools.partial(Child, self._application,
                                           self._cleanup_seconds > 0)
-            Dispatcher(self, loop, new_child, self._policies, queue_names).run()
+            with stop_at_exit(self.stop):
+                Dispatcher(self, loop, new_child, self._policies,
+                           queue_names).run()
 
     async def serve(self, *queue_names: str) -> None:
         """Runs async handlers in this loop until `stop()` or a cancellation.
