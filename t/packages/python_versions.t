@@ -15,7 +15,7 @@ my %python = map { $_ => conda_python($_) } qw/3.10 3.14/;
 for my $version (sort keys %python) {
     for my $mode (qw/fork forkserver spawn serve/) {
         my $out = temp_dir() . '/out';
-        my @others = ($mode eq 'serve' ? 'children' : 'python', qw/options polls/);
+        my @others = ($mode eq 'serve' ? 'children' : 'python', $mode eq 'fork' ? 'gevent' : (), qw/options polls/);
         my %env = (LANGUAGES => 'python', PACKAGE_PYTHON => $python{$version}, PYTHON_MODE => $mode);
         my $pid = spawn({ out => $out, env => \%env, death => 'TERM' },
                         qw/prove -j4/, (map { "t/packages/$_.t" } @others), @SCENARIO_FILES);

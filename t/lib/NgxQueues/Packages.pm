@@ -103,19 +103,21 @@ sub unittest_ok {
            || Test::More::diag(slurp("$dir/out"));
 }
 
-# Returns conda-forge's Python of that version, with its newest Django. Without
-# micromamba, it skips the file.
+# Returns conda-forge's Python of that version, with its newest Django, gevent and
+# psycopg. Without micromamba, it skips the file.
 
 sub conda_python {
     my ($version) = @_;
 
     my $dir = "$top/build/python-$version";
+    my @packages = qw/django gevent pip psycopg/;
 
     open my $lock, '<', __FILE__ or die "open: $!\n";
     flock $lock, LOCK_EX;
 
-    my $status = -e "$dir/bin/django-admin" ? 0
-        : system "micromamba create -y -c conda-forge -p $dir python=$version django pip >$dir.log 2>&1";
+    my @installed = map { glob "$dir/conda-meta/$_-[0-9]*.json" } @packages;
+    my $status = @installed == @packages ? 0
+        : system "micromamba create -y -c conda-forge -p $dir python=$version @packages >$dir.log 2>&1";
 
     close $lock;
     Test::More::plan(skip_all => "Python $version needs micromamba") if $status >> 8 == 127;

@@ -8,13 +8,14 @@ import os
 import pickle
 import signal
 import sys
+import termios
 import threading
 import traceback
 import weakref
 from multiprocessing.connection import Connection
 from typing import NamedTuple
 
-from . import _django, _logs, _sqlalchemy
+from . import _django, _gevent, _logs, _sqlalchemy
 from ._handlers import Application, Job
 from ._outcomes import Outcome
 from ._runner import Runner
@@ -30,7 +31,7 @@ _kept_open: list[object] = []
 
 def _close_private_pipes() -> None:
     for pipe in list(private_pipes):
-        pipe.close()
+        _gevent.close_now(pipe)
 
 
 os.register_at_fork(after_in_child=_close_private_pipes)
@@ -131,10 +132,14 @@ def _accept_interruption(pipe: Connection, runner: Runner) -> None:
     once = threading.Lock()  # a repeated signal can interrupt its own handler
 
     def take_reason() -> InterruptReason | None:
-        is_first = pipe.poll() and once.acquire(blocking=False)
+        # gevent's poll() cannot run in a signal handler.
+        has_data = any(fcntl.ioctl(pipe, termios.FIONREAD, bytes(4)))
+        is_first = has_data and once.acquire(blocking=False)
         return pipe.recv() if is_first else None
 
-    signal.signal(signal.SIGUSR2, lambda *_: runner.interrupt(take_reason))
+    interrupt = _gevent.raising_in_this_greenlet(
+        lambda: runner.interrupt(take_reason))
+    signal.signal(signal.SIGUSR2, lambda *_: interrupt())
 
 
 def _run_jobs(pipe: Connection, runner: Runner) -> None:

@@ -16,7 +16,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 
-from . import _django, _logs
+from . import _django, _gevent, _logs
 from ._child_main import Inheritance, main, private_pipes
 from ._handlers import Application, Job
 from ._outcomes import Outcome
@@ -45,7 +45,7 @@ class Child:
                                   self._logs.child_pipe)
 
         self._is_ready = False
-        self._pipe, child_pipe = multiprocessing.Pipe()
+        self._pipe, child_pipe = _gevent.blocking_pipe()
         child_lifeline, self._lifeline = multiprocessing.Pipe(duplex=False)
         private_pipes.update((self._pipe, self._lifeline))
         # Not a daemon, which could not start processes.
@@ -55,6 +55,7 @@ class Child:
                   self._is_interruptible))
         with child_pipe, child_lifeline:
             self._process.start()
+            _gevent.close_now(child_pipe)  # the next child must not inherit it
         self._descriptor = self._pipe.fileno()
         if self._logs:
             self._logs.child_pipe.close()

@@ -6,11 +6,11 @@ Each record is a line of JSON, so an interrupted write damages no other.
 import contextlib
 import json
 import logging
-import multiprocessing
 import os
 from multiprocessing.connection import Connection
 from typing import NamedTuple
 
+from . import _gevent
 from ._errors import log
 
 MAX_READ_BYTES = 1024 * 1024  # more than the pipe's buffer
@@ -82,7 +82,7 @@ class Receiver:
     """The parent's side."""
 
     def __init__(self) -> None:
-        self.pipe, self.child_pipe = multiprocessing.Pipe()
+        self.pipe, self.child_pipe = _gevent.blocking_pipe()
         os.set_blocking(self.pipe.fileno(), False)
         self.has_ended = False
         self._unread = b""

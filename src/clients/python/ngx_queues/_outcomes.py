@@ -18,7 +18,8 @@ MAX_FRAMES = 100
 MAX_CAUSES = 2
 # Their frames would be in every stack.
 CALLERS = {f"{__package__}.{name}" for name in (
-    "_runner", "_serving", "_tasks", "django._attempts")}
+    "_child_main", "_gevent", "_runner", "_serving", "_tasks",
+    "django._attempts")}
 LIBRARY_PATH = re.compile(r"^.*/((site|dist)-packages|lib/python3[^/]*)/")
 # The server keeps 1,900 bytes of a reason and its stack, with its causes.
 MAX_STACK_CHARACTERS = 1_700

@@ -1,0 +1,63 @@
+"""A worker for gevent.t. The argument is the start method."""
+
+# flake8: noqa: E402
+import gevent.monkey
+
+gevent.monkey.patch_all()
+
+import contextlib
+import logging
+import multiprocessing
+import os
+import sys
+import time
+
+from ngx_queues import Interrupted, Queue, Worker
+
+
+@contextlib.contextmanager
+def lifespan():
+    logging.warning("child %d has started", os.getpid())
+    yield
+
+
+worker = Worker(Queue("q"), concurrency=2, cleanup_seconds=60,
+                shutdown_seconds=600, lifespan=lifespan)
+
+
+def compute(has_pauses):
+    while True:
+        sum(range(1_000_000))
+        if has_pauses:
+            time.sleep(0.0001)
+
+
+@worker.task(attempts=1)
+def echo(text):
+    logging.warning("%s logged", text)
+    return text
+
+
+@worker.task(attempts=1, timeout_seconds=1)
+def hang(how):
+    try:
+        if how == "sleeps":
+            time.sleep(600)
+        elif how == "computes":
+            compute(has_pauses=False)
+        else:
+            gevent.spawn(compute, has_pauses=True).join()
+    except Interrupted as interruption:
+        time.sleep(0.01)  # a cleanup can use gevent's loop
+        return interruption.reason
+
+
+@worker.task(attempts=1)
+def crash():
+    os._exit(3)
+
+
+if __name__ == "__main__":
+    multiprocessing.set_start_method(sys.argv[1], force=True)
+    logging.basicConfig()
+    worker.run()
