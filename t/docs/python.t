@@ -13,7 +13,7 @@ use NgxQueues::Packages 'script_ok';
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Server;
 
-my $server = NgxQueues::Server->new(server => 'location /gone { return 410; }');
+my $server = NgxQueues::Server->new(server => 'location /gone { return 410; } location /busy { return 429; }');
 my $home = temp_dir();
 my @blocks = blocks("$NgxQueues::Packages::PAGES/python.md");
 
@@ -43,6 +43,25 @@ END
 like($output, qr/^\Q$_->{text}\E/m, "line $_->{line} shows their output")
     for grep { $_->{kind} eq 'text' } @blocks;
 like($output, qr/PermanentError: the address no longer exists/, 'the failing handler runs');
+
+# The page of an earlier release postpones without a limit.
+
+if ($NgxQueues::Packages::PAGES eq 'docs/jobs') {
+    script_ok('a 429 postpones only a job that is less than an hour old', $home, <<'END');
+. run/env; cd shop
+.venv/bin/python - "$QUEUES_URL/busy" <<'PYTHON'
+import sys, time, unittest, jobs, notify
+from ngx_queues import Job
+data = {"url": sys.argv[1]}
+id = jobs.emails.send("notify", data)["message_id"]
+jobs.worker.drain()
+assert jobs.emails.get(id)["receive_count"] == 0
+for minutes, error in (55, notify.Postpone), (61, notify.HTTPError):
+    sent_at = time.strftime("%FT%TZ", time.gmtime(time.time() - 60 * minutes))
+    unittest.TestCase().assertRaises(error, notify.notify, Job(id, "notify", data, sent_at=sent_at))
+PYTHON
+END
+}
 
 script_ok('mypy accepts correct calls, and rejects the others', $home,
     "cd shop; cp $NgxQueues::Process::top/t/packages/python/typed.py .\n"
