@@ -14,6 +14,6 @@ plan skip_all => 'the release has no packages' if !release_at_least('0.6.0');
 
 local $NgxQueues::Packages::PAGES = 'build/release-' . release_version() . '/docs/jobs';
 
-subtest $_, \&run_file, $_ for qw{t/docs/node.t t/docs/python.t};
+subtest $_, \&run_file, $_ for qw{t/docs/node.t t/docs/python.t}, release_at_least('0.7.0') ? 't/docs/django.t' : ();
 
 done_testing;

@@ -14,7 +14,7 @@ use NgxQueues::Server;
 
 my $bin = conda_python('3.14') =~ s{/python\z}{}r;
 my $server = NgxQueues::Server->new;
-my @blocks = blocks('docs/jobs/django.md');
+my @blocks = blocks("$NgxQueues::Packages::PAGES/django.md");
 
 local %ENV = (%ENV, %PYTHON_ENV, PATH => "$bin:$ENV{PATH}", QUEUES_URL => $server->url,
               QUEUES_KEY => $server->key, QUEUES_PROJECT => 'o/p');
