@@ -11,6 +11,7 @@ use Test::More;
 
 use NgxQueues::Client;
 use NgxQueues::Packages qw/$PYTHON %PYTHON_ENV/;
+use NgxQueues::Postgresql;
 use NgxQueues::Process qw/free_port reap slurp spawn stop temp_dir/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -20,25 +21,8 @@ my $dir = temp_dir();
 my %env = (%PYTHON_ENV, PYTHONPATH => "$PYTHON_ENV{PYTHONPATH}:$NgxQueues::Process::top/t/packages",
            QUEUES_URL => $server->url, QUEUES_KEY => $server->key, QUEUES_PROJECT => 'o/p');
 
-# Returns its process id and URL. PostgreSQL does not run as root.
-
-sub start_postgresql {
-    my $bin = (glob '/usr/lib/postgresql/*/bin')[-1] // die "PostgreSQL is not installed\n";
-    my ($data, $log) = (temp_dir(), "$dir/postgresql");
-    my @as_user = $> ? () : qw/setpriv --reuid=nobody --pdeathsig=keep/;
-
-    chown scalar(getpwnam 'nobody'), -1, $data if @as_user;
-    reap(spawn({ out => $log }, @as_user, "$bin/initdb", qw/--no-sync --no-locale -E UTF8 -U test/, $data), 120);
-
-    my $pid = spawn({ out => $log, death => 'TERM' },
-                    @as_user, "$bin/postgres", '-F', '-D', $data, '-k', $data, '-h', '');
-
-    wait_for { slurp($log) =~ /ready to accept connections/ } or die slurp($log);
-
-    return ($pid, "postgresql+psycopg2://test@/postgres?host=$data");
-}
-
-my ($postgresql, $url) = start_postgresql();
+my $postgresql = NgxQueues::Postgresql->new;
+my $url = $postgresql->url =~ s/:/+psycopg2:/r;
 
 for my $method (qw/fork forkserver spawn/) {
     my $out = "$dir/$method";
@@ -61,7 +45,7 @@ for my $method (qw/fork forkserver spawn/) {
     is(scalar(grep { $_->{kept} } @jobs), 100, 'an in-memory database is kept');
 }
 
-stop($postgresql, 'INT', 20);
+$postgresql->stop;
 
 my $port = free_port();
 my $uwsgi = spawn({ out => "$dir/uwsgi", env => \%env }, $ENV{UWSGI} // qw{/usr/bin/uwsgi --plugin python3},
