@@ -28,8 +28,9 @@ def start_python(test, *arguments, **options):
         with process, contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
 
-    process = subprocess.Popen([sys.executable, *arguments], **options,
-                               start_new_session=True)
+    process = subprocess.Popen(
+        ["setpriv", "--pdeathsig=KILL", sys.executable, *arguments],
+        start_new_session=True, **options)
     test.addCleanup(kill)
     return process
 
