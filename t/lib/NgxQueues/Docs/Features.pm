@@ -38,6 +38,7 @@ my @elsewhere = (
     (map { ['docs/jobs/node.md', $_, qr/./, 't/docs/node.t'] } qw/sh js ts/),
     (map { ['docs/jobs/ordering.md', $_, qr/\A\S+ flow\./, 't/docs/flows.t'] } qw/js python/),
     (map { ['docs/jobs/django.md', $_, qr/./, 't/docs/django.t'] } qw/sh python/),
+    (map { ['docs/jobs/outbox.md', $_, qr/./, 't/docs/outbox.t'] } qw/sh sql/),
     (map { ['docs/jobs/python.md', $_, qr/./, 't/docs/python.t'] } qw/sh python/),
     ['docs/directives.md', 'nginx', qr/./, 't/docs/directives.t'],
     ['docs/reference/queues-api.md', 'http', qr/^EZGH-Signature/m, 't/docs/shapes.t'],
