@@ -53,7 +53,7 @@ LONG_TESTS := $(call tests, \
     cli/retries cli/triage \
     config/rate_limit \
     dashboard/dashboard \
-    docs/django docs/node docs/run_topologies \
+    docs/django docs/node docs/outbox docs/run_topologies \
     engine/lib/memory_shares engine/log/list engine/log/moves engine/log/planted \
     engine/log/pop engine/pubsub/history engine/pubsub/planted \
     engine/pubsub/seek engine/push/delivery engine/push/history engine/push/push \
@@ -114,11 +114,11 @@ TOOL_TESTS := $(call tests,admin/prometheus admin/agreement admin/alerts backlog
     compat/grpc compat/*/*package* dashboard/dashboard dashboard/site \
     docs/adoption docs/backup* docs/cli_docs docs/docs docs/examples docs/guides_* \
     docs/flows docs/generated docs/harness docs/node docs/openapi docs/python \
-    docs/readme docs/run docs/shapes \
+    docs/outbox docs/readme docs/run docs/shapes \
     enqueue/*client gates/apps* packages/* \
     pubsub/*client pubsub/grpc_* pubsub/push_oidc \
     push/*client push/clients push/location_modules push/location_php \
-    queen/client queues/consumer_loop replies/*client sqs/*client)
+    queen/client queues/consumer_loop replies/*client soak/outbox sqs/*client)
 
 # These gain nothing from an nginx with sanitizers: they run no nginx, have
 # sanitizers of their own, test other programs, or need dynamic modules.
@@ -162,7 +162,7 @@ release.cluster := $(call tests,admin/metrics admin/totals queues/fifo \
     pubsub/snapshots pubsub/grpc_calls push/location push/reports_nodes sqs/interfaces \
     sqs/queues queues/project_limit queues/failure_reasons queues/pause \
     queues/job_keys queues/large_sends queues/groups replies/nodes replies/pull backlog/same_results \
-    queues/stacks schedule/check_ins packages/deploys \
+    queues/stacks schedule/check_ins packages/bullmq packages/deploys packages/outbox \
     queues/stored_history queues/failing_jobs dashboard/dashboard gates/limits)
 
 # The further files start their own topology.
