@@ -55,8 +55,9 @@ INSTALLED_APPS = ["orders", "ngx_queues.django"]
 ROOT_URLCONF = None
 DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres", "USER": "test",
                          "HOST": os.environ["DATABASE_URL"].partition("host=")[2]}}
-TASKS = {"default": {"BACKEND": "django_outbox.Outbox", "QUEUES": ["default", "plain", "emails"],
-                     "OPTIONS": {"on_commit": True, "queues": {"plain": {"priorities": False}}}}}
+TASKS = {"default": {"BACKEND": "django_outbox.Outbox", "QUEUES": ["default", "plain", "emails", "other"],
+                     "OPTIONS": {"on_commit": True, "queues": {"other": {"project": "o/other"},
+                                 "plain": {"priorities": False, "max_message_bytes": 1024}}}}}
 PYTHON
 
 cat > orders/migrations/0001_outbox.py <<'PYTHON'
@@ -78,6 +79,7 @@ PYTHON
 python manage.py migrate
 python manage.py shell --command '
 import asyncio, datetime, os, unittest
+from django.core.exceptions import ImproperlyConfigured
 from django.db import IntegrityError, transaction
 from django.utils import timezone
 from orders.tasks import confirm
@@ -88,6 +90,10 @@ with raises(IntegrityError), transaction.atomic():
     confirm.enqueue("x" * 2**20)
 with raises(ValueError):
     confirm.enqueue(float("nan"))
+with raises(ValueError):
+    confirm.using(queue_name="plain").enqueue("x" * 1024)
+with raises(ImproperlyConfigured):
+    confirm.using(queue_name="other").enqueue(0)
 with raises(NotImplementedError):
     confirm.enqueue(1).refresh()
 asyncio.run(confirm.aenqueue(order=2))

@@ -35,16 +35,6 @@ sub await_error {
            || diag($outbox->logged);
 }
 
-sub new_table_without_backoff {
-    $outbox->create_table;
-
-    return $outbox->sql(<<'END');
-CREATE OR REPLACE FUNCTION skip_backoff() RETURNS trigger LANGUAGE plpgsql
-    AS 'BEGIN NEW.send_at = now(); RETURN NEW; END';
-CREATE TRIGGER skip_backoff BEFORE UPDATE ON queues_outbox FOR EACH ROW EXECUTE FUNCTION skip_backoff();
-END
-}
-
 sub stop_ok {
     my ($pid) = @_;
 
@@ -114,6 +104,7 @@ subtest 'failed rows block no others' => sub {
     is($open->counts, '1 0 0', 'the valid row is sent');
     await_error($_) for qw/503 queue_full 413 typo attributes queues.messages.delete/;
     is($outbox->count(q{send_at > clock_timestamp() + '1 minute'}), 0, 'all are due within a minute');
+    ok((wait_for { $outbox->count(q{send_at > now() + '30 seconds'}) }), 'an old row backs off');
 
     $outbox->sql(q{DELETE FROM queues_outbox WHERE queue <> 'full'});
     $server->client->patch($full->{path}, { maxBacklog => 0 });
@@ -139,13 +130,13 @@ subtest 'only status 201 deletes a row' => sub {
     my $proxy = NgxQueues::Relay->new($server);
     my $queue = queue('stepped');
 
-    new_table_without_backoff();
-    $outbox->insert('stepped');
+    $outbox->insert('stepped', created_at => '2020-01-01');
 
     my $pid = $outbox->relay(QUEUES_URL => $proxy->url);
 
     NgxQueues::Relay::respond($proxy->take, 200, "Maintenance\0\xff\n" . $server->key);
     await_error('200 Maintenance [key]');
+    is($outbox->count('send_at > now()'), 0, 'no backoff outlasts the deduplication window');
     $proxy->reject($proxy->take, 307, 'Location: ' . $server->url . "/elsewhere\r\n");
     $proxy->lose($proxy->take, 'truncated');
 
@@ -158,9 +149,11 @@ subtest 'only status 201 deletes a row' => sub {
     is($queue->counts, '1 0 0', 'the job is stored once');
     unlike($server->access_log, qr/elsewhere/, 'a redirect is not followed');
 
-    new_table_without_backoff();
-    $outbox->insert('stepped');
+    $outbox->sql('DROP TABLE queues_outbox');
     $pid = $outbox->relay;
+    ok((wait_for { $outbox->logged =~ /"queues_outbox" does not exist/ }), 'a relay waits for its table');
+    $outbox->create_table;
+    $outbox->insert('stepped');
     $outbox->drain;
     is($queue->counts, '2 0 0', 'the same row in a new table is another job');
     stop_ok($pid);
@@ -189,8 +182,31 @@ subtest 'no backlog delays the repetition of a send' => sub {
     $outbox->create_table;
 };
 
+subtest 'a queue that fails slowly blocks no other' => sub {
+    my $proxy = NgxQueues::Relay->new($server);
+
+    $outbox->insert('slow', count => 200);
+    $outbox->insert('open');
+
+    my $pid = $outbox->relay(QUEUES_URL => $proxy->url);
+
+    # One new and one unconfirmed row each outlast the relay's pause.
+
+    for (1, 2) {
+        my $request = $proxy->take;
+
+        sleep 1;
+        $proxy->reject($request, 503);
+    }
+
+    like($proxy->take->{path}, qr/open/, 'the other queue is next');
+    stop($pid, 'KILL');
+    $outbox->create_table;
+};
+
 subtest 'mistakes in the environment' => sub {
     for ([QUEUES_URL => "http://u:$send_key\@127.0.0.1"], [QUEUES_PROJECT => 'p'],
+         [DATABASE_URL => ''], [DATABASE_URL => "postgresql+psycopg://u:$send_key\@127.0.0.1"],
          [QUEUES_KEY_FILE => $send_key, QUEUES_KEY => ''], [QUEUES_CACERT => $key_file, QUEUES_URL => $tls_url])
     {
         is(reap($outbox->relay(@$_)), 1 << 8, "$_->[0] ends the relay");

@@ -3,6 +3,7 @@
 import json
 from typing import Any
 
+from django.core.exceptions import ImproperlyConfigured
 from django.db import connection
 from django.tasks import Task, TaskResult, TaskResultStatus
 from ngx_queues.django import Backend
@@ -11,11 +12,7 @@ DEFAULT_PRIORITY = 4
 
 
 class Outbox(Backend):
-    """Stores each task in the open transaction of the default database.
-
-    Every queue must be in the relay's project, because connection options
-    in TASKS apply only to the worker.
-    """
+    """Stores each task in the open transaction of the default database."""
 
     supports_get_result = False
 
@@ -28,8 +25,16 @@ class Outbox(Backend):
         data = json.dumps({"args": result.args, "kwargs": result.kwargs},
                           allow_nan=False)
 
-        options: dict[str, object] = {}
         settings = self.options.get("queues", {}).get(task.queue_name, {})
+        if "url" in settings or "project" in settings:
+            raise ImproperlyConfigured(
+                f"The relay ignores the url and project of {task.queue_name} "
+                "in TASKS; set QUEUES_URL and QUEUES_PROJECT instead")
+        if len(data) > settings.get("max_message_bytes", len(data)):
+            raise ValueError(f"The arguments of {task.module_path} exceed "
+                             "max_message_bytes; pass an id instead")
+
+        options: dict[str, object] = {}
         if task.priority or settings.get("priorities", True):
             sign = (task.priority > 0) - (task.priority < 0)
             options["priority"] = DEFAULT_PRIORITY + sign

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import psycopg
+from psycopg.conninfo import conninfo_to_dict
 
 POLL_SECONDS = 0.2
 RESPONSE_SECONDS = 10
@@ -38,8 +39,11 @@ TAKE = """
     WHERE state = %s AND send_at <= now() AND queue <> ALL(%s)
     ORDER BY send_at LIMIT 100 FOR UPDATE SKIP LOCKED"""
 DELETE = "DELETE FROM queues_outbox WHERE id = %s"
+REPEAT = """
+    UPDATE queues_outbox SET state = 'unconfirmed', error = %s, send_at = now()
+    WHERE id = %s"""
 POSTPONE = """
-    UPDATE queues_outbox SET state = %s, error = %s,
+    UPDATE queues_outbox SET state = 'rejected', error = %s,
         send_at = now() + least(now() - created_at, '1 minute') WHERE id = %s"""
 
 
@@ -60,6 +64,18 @@ def read_key() -> str:
     if not re.fullmatch("[!-~]*", key):
         raise ValueError("The key must be one word of printable ASCII")
     return key
+
+
+def database_options() -> dict[str, Any]:
+    try:
+        options = conninfo_to_dict(environment("DATABASE_URL"))
+    except psycopg.ProgrammingError:  # it would quote the password
+        options = {}
+    if not options:
+        raise ValueError("Set DATABASE_URL to a postgresql:// URL")
+    # These limit the wait for a host that has gone, as in a failover.
+    return {"connect_timeout": 10, "keepalives_idle": 10,
+            "tcp_user_timeout": 30_000, **options, "client_encoding": "utf8"}
 
 
 class Broker:
@@ -115,19 +131,22 @@ class Relay:
     def __init__(self, broker: Broker) -> None:
         self.broker = broker
         self.is_stopping = False
-        self.paused_until: dict[tuple[str, str], float] = {}  # by state, queue
+        self.database_options = database_options()
+        # For each state: its failing queues, with the ends of their pauses.
+        self.pauses: dict[str, dict[str, float]] = {each: {} for each in STATES}
 
-    def stop(self, *signal_arguments: object) -> None:
+    def stop(self, signal_number: int, frame: object) -> None:
         self.is_stopping = True
+        signal.signal(signal_number, signal.SIG_DFL)  # a second one exits
 
     def run(self) -> None:
         while not self.is_stopping:
             try:
-                with psycopg.connect(environment("DATABASE_URL"),
-                                     client_encoding="utf8",
+                with psycopg.connect(**self.database_options,
                                      prepare_threshold=None) as database:
                     self.poll(database)
-            except (psycopg.OperationalError, psycopg.InternalError) as error:
+            except (psycopg.OperationalError, psycopg.InternalError,
+                    psycopg.errors.UndefinedTable) as error:
                 logging.warning("Reconnecting to PostgreSQL: %s", error)
                 time.sleep(RETRY_SECONDS)
 
@@ -141,9 +160,8 @@ class Relay:
 
     def send_batch(self, database: psycopg.Connection[Any], state: str) -> int:
         """Returns the number of rows that it found."""
-        paused = [queue for (each, queue), until in self.paused_until.items()
-                  if each == state and until > time.monotonic()]
-        rows = database.execute(TAKE, [state, paused]).fetchall()
+        pauses = self.pauses[state]
+        rows = database.execute(TAKE, [state, list(pauses)]).fetchall()
         deadline = time.monotonic() + BATCH_SECONDS
         for row_id, queue, last_error, body in rows:
             if self.is_stopping or time.monotonic() > deadline:
@@ -156,12 +174,15 @@ class Relay:
                 logging.warning("Row %s for queue %s will be retried: %s",
                                 row_id, queue, text)
             if status in (400, 403, 404, 413) or '"queue_full"' in text:
-                database.execute(POSTPONE, ["rejected", text, row_id])
+                database.execute(POSTPONE, [text, row_id])
                 continue
             # The queue's next rows would probably fail too.
-            database.execute(POSTPONE, ["unconfirmed", text, row_id])
-            self.paused_until[state, queue] = time.monotonic() + RETRY_SECONDS
-            break
+            database.execute(REPEAT, [text, row_id])
+            pauses[queue] = time.monotonic() + RETRY_SECONDS
+            return len(rows)
+        # However slowly a queue fails, the others have now had a batch.
+        self.pauses[state] = {queue: end for queue, end in pauses.items()
+                              if end > time.monotonic()}
         return len(rows)
 
 
