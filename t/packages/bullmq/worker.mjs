@@ -76,6 +76,17 @@ describe("concurrently", { concurrency: true }, () => {
     assert.equal(acks, 0)
   })
 
+  it("with such a listener, those receives do not wait, and their loss loses no event", async (test) => {
+    const { queue, work } = setUp(test)
+    const waits = []
+    const worker = await proxied(() => work(() => {}), /receive$/, ({ body }, forward) => {
+      const { ack, waitSeconds } = JSON.parse(body)
+      return forward().then((response) => ack.length > 0 && waits.push(waitSeconds) === 3 ? undefined : response)
+    })
+    await Promise.all([event(worker, "completed", 3), queue.addBulk(times(3, () => ({ name: "a" })))])
+    assert.deepEqual(waits, [0, 0, 0])
+  })
+
   it("after a 401, the worker starts again while an earlier job keeps its slot", async (test) => {
     const { queue, work, held } = setUp(test)
     let rejections = 0

@@ -30,7 +30,7 @@ class Job {
     this.queueName = store.name
     this.prefix = store.prefix
     this.queueQualifiedName = `${store.prefix}:${store.name}`
-    this.opts = { ...parseJson(attributes["bullmq.opts"]), ...jobId && { jobId }, attempts: Number(attributes["job.attempts"] ?? 1) }
+    this.opts = Object.assign({}, parseJson(attributes["bullmq.opts"]), jobId && { jobId }, { attempts: Number(attributes["job.attempts"] ?? 1) })
     this.delay = !type || type === "delayed" ? this.opts.delay ?? 0 : 0
     this.priority = this.opts.priority ?? 0
     this.deduplicationId = this.opts.deduplication?.id

@@ -37,7 +37,7 @@ function retryDelays(retries, { type = "fixed", delay = 0, ...others }) {
   warnAboutOptions("backoff", others)
   if (retries === 0) return undefined
   const length = type === "fixed" ? 1 : Math.min(retries, MAX_RETRY_DELAYS)
-  const delays = Array.from({ length }, (_, index) => Math.ceil(delay * 2 ** index / 1000))
+  const delays = Array(length).fill(0).map((_, index) => Math.ceil(delay * 2 ** index / 1000))
   if (delays[length - 1] > MAX_DELAY_SECONDS) warnOnce("a backoff is limited to 12 hours")
   return delays.map((seconds) => Math.min(seconds, MAX_DELAY_SECONDS))
 }

@@ -14,7 +14,7 @@ const { Store } = require("./store")
 const { rejectCall, rejectMembers, rejectOptions, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
 
 /** @import { Options } from "./options" */
-/** @typedef {import("../lib/job").Job & Pick<import("..").Job, "outcome">} Received */
+/** @typedef {import("../lib/job").Job & Pick<import("..").Job, "outcome"> & { bullmqJob?: Job }} Received The processor and the listeners get one `bullmqJob`. */
 
 const RESTART_MS = 5000
 // A listener of "failed" may itself be waiting for close().
@@ -38,8 +38,6 @@ class Worker extends Base {
   /** @type {AbortController | undefined} Ends the current run(). */
   #running
   #isPaused = false
-  /** @type {WeakMap<Received, Job>} The processor and the listeners get one object. */
-  #jobs = new WeakMap()
   /** @type {Set<Promise<unknown>>} The outcomes whose events are pending. */
   #reporting = new Set()
 
@@ -150,12 +148,11 @@ class Worker extends Base {
   #jobOf(received) {
     const { id: messageId, attributes, data, attempt: receiveCount } = received
     /** @type {Job} */
-    const job = this.#jobs.get(received) ?? new Job(this.#store, { messageId, attributes, data, receiveCount, type: "active" }, (progress) => {
+    const job = received.bullmqJob ??= new Job(this.#store, { messageId, attributes, data, receiveCount, type: "active" }, (progress) => {
       if (typeof progress === "number") received.progress(progress)
       this.#notify("progress", job, progress)
     })
     job.processedOn ??= Date.now()
-    this.#jobs.set(received, job)
     return job
   }
 

@@ -28,7 +28,7 @@ function encodeDelays(delays) {
   if (!Array.isArray(delays) || delays.length === 0 || delays.length > MAX_RETRY_DELAYS) {
     throw new TypeError(`retryDelaysSeconds must be an array of 1 to ${MAX_RETRY_DELAYS} numbers`)
   }
-  return Array.from(delays, (delay) => Number(checkNumber("retryDelaysSeconds", delay, 0, MAX_DELAY_SECONDS).toFixed(3))).join()
+  return [...delays].map((delay) => Math.round(checkNumber("retryDelaysSeconds", delay, 0, MAX_DELAY_SECONDS) * 1000) / 1000).join()
 }
 
 /** @param {string} name @param {unknown} data @param {import("..").SendOptions} options */
@@ -41,7 +41,7 @@ function encodeJob(name, data, { attempts, retryDelaysSeconds, timeoutSeconds, a
       throw new RangeError(`${field} must not be ${value}`)
     }
   }
-  attributes = { ...attributes, "job.name": name }
+  attributes = Object.assign({}, attributes, { "job.name": name }) // in Node.js 20, a spread is several times slower
   if (attempts !== undefined) attributes["job.attempts"] = String(checkInteger("attempts", attempts, 1, MAX_ATTEMPTS))
   if (retryDelaysSeconds !== undefined) attributes["job.retryDelaysSeconds"] = encodeDelays(retryDelaysSeconds)
   if (timeoutSeconds !== undefined) {
