@@ -63,6 +63,7 @@ my $parent = start_worker('fork');
 my @children;
 
 wait_for { (@children = slurp($log) =~ /child (\d+) has started/g) == 2 } or die slurp($log);
+is_deeply(result(send_job('running_threads')), ['fork hook'], "a child does not run its parent's threads");
 stop($parent, 'KILL', 20);
 ok(wait_for(sub { !grep { NgxQueues::Server::alive($_) } @children }), 'the children end with a killed parent')
     or kill KILL => @children;

@@ -6,10 +6,12 @@ import gevent.monkey
 gevent.monkey.patch_all()
 
 import contextlib
+import itertools
 import logging
 import multiprocessing
 import os
 import sys
+import threading
 import time
 
 from ngx_queues import Interrupted, Queue, Worker
@@ -57,7 +59,29 @@ def crash():
     os._exit(3)
 
 
+ticks = []
+
+
+def start_ticking(name):
+    def tick():
+        for pause in itertools.cycle([time.sleep, threading.Event().wait]):
+            pause(0.02)
+            ticks.append(name)
+
+    threading.Thread(target=tick, daemon=True).start()
+
+
+@worker.task(attempts=1)
+def running_threads():
+    ticks.clear()
+    while len(ticks) < 10:
+        time.sleep(0.02)
+    return sorted(set(ticks))
+
+
 if __name__ == "__main__":
     multiprocessing.set_start_method(sys.argv[1], force=True)
     logging.basicConfig()
+    start_ticking("parent")
+    os.register_at_fork(after_in_child=lambda: start_ticking("fork hook"))
     worker.run()

@@ -105,6 +105,8 @@ def _drop_inherited_connections() -> None:
 def main(pipe: Connection, lifeline: Connection,
          payload: Application | Inheritance, uses_django: bool,
          is_interruptible: bool) -> None:
+    if not isinstance(payload, tuple):
+        _kept_open.extend(_gevent.suspend_inherited_greenlets(pipe))
     _ignore_stop_signals()
     _end_with_parent(lifeline)
     # The parent sees the end of the process, and not of this function.

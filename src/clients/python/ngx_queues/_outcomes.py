@@ -111,7 +111,7 @@ class _Details(NamedTuple):
         # Pickling can change a message, and drops the stacks within a group.
         if self.remainder != _remainder_of(
                 traceback.TracebackException.from_exception(copy)):
-            text += "\n" + self.remainder
+            text += "\nThe error as the handler raised it:\n" + self.remainder
         if text:
             copy.__cause__ = HandlerTraceback("\n" + text.strip("\n"))
         return copy.with_traceback(_traceback_of(self.frames))
