@@ -23,12 +23,15 @@ my %LOADS = (
     sizing     => { title => '500 per second, 1000 bytes, 8 nginx workers', setup => 'node-8',
                     rate => 500, bytes => 1000, consumers => 40 },
     idle       => { title => '30 idle queues, per queue and minute', idleQueues => 30 },
+    listener   => { title => 'With a `completed` listener', listener => 1 },
+    steadylistener => { title => 'With a `completed` listener, 100 per second', listener => 1,
+                        rate => 100 },
 );
 
 # The targets are for the ratio of all CPU, and for the requests per job.
 
 my %NODE = (
-    title => 'Node.js', setup => 'node-1', peer => 'BullMQ',
+    title => 'Node.js package', setup => 'node-1', peer => 'BullMQ',
     version => \&JobSetup::bullmq_version,
     loads => [qw/single eight delay retry results bulk hundreds steady steadydelay steadyretry
                  sizing uneven sequential idle/],
@@ -36,8 +39,14 @@ my %NODE = (
     requests => { single => 0.36, delay => 0.36, retry => 0.6, bulk => 0.21, hundreds => 0.13,
                   steady => 2.1, uneven => 1.25, idle => 13 },
 );
+my %ADAPTER = (
+    title => 'module `ngx-queues/bullmq`', setup => 'adapter-1', peer => 'BullMQ',
+    version => \&JobSetup::bullmq_version,
+    loads => [qw/single listener steadylistener/],
+    all => { single => 1, listener => 1 },
+);
 my %PYTHON = (
-    title => 'Python', setup => 'python-1', peer => 'Celery',
+    title => 'Python package', setup => 'python-1', peer => 'Celery',
     version => \&JobPackageSetup::celery_version,
     loads => [qw/one steady uneven/],
     all => { map { $_ => 0.75 } qw/one steady uneven/ },
@@ -47,7 +56,8 @@ my @tables;
 
 sub parts {
     return (packagenode => sub { compare(%NODE) }, packagememory => \&memory,
-            packagelatency => \&latency, packagepython => sub { compare(%PYTHON) });
+            packagelatency => \&latency, packagebullmq => sub { compare(%ADAPTER) },
+            packagepython => sub { compare(%PYTHON) });
 }
 
 sub summary {
@@ -157,7 +167,7 @@ sub compare {
                      sprintf '%.2f', $cost->{requests}];
     }
 
-    push @tables, ["Per job, the $title package beside $peer " . $package{version}->(),
+    push @tables, ["Per job, the $title beside $peer " . $package{version}->(),
         ['', (map { "$_ CPU ÷ $peer" } qw/All Worker Redis/), (map { "$_ µs" } qw/Worker nginx Redis/),
          'HTTP requests'], @rows];
 

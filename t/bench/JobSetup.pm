@@ -46,6 +46,7 @@ sub new {
         config => ['--auto-aof-rewrite-percentage', 0]);
     my $self = bless { name => $name, redis => $redis }, $class;
 
+    local $ENV{QUEUES_PROJECT} = 'o/p';
     local @ENV{qw/QUEUES_URL QUEUES_KEY/} =
         $workers ? $self->start_nginx($workers, $settings{backoff}) : ('', '');
 

@@ -20,7 +20,7 @@ import * as ngxQueues from "../../src/clients/node/index.js"
  */
 
 const queueName = process.argv[2]
-const { client, packages, socket, bytes, producers, consumers, batch, batchSize, delay, backoff, failOnce, uneven, results, idleQueues } =
+const { client, packages, socket, bytes, producers, consumers, batch, batchSize, delay, backoff, failOnce, uneven, results, listener, idleQueues } =
   JSON.parse(process.argv[3])
 const { QUEUES_URL, QUEUES_KEY } = process.env
 const QUEUE = `/v1/organizations/o/projects/p/queues/${queueName}`
@@ -108,6 +108,27 @@ async function consume(maxMessages) {
   }
 }
 
+/** @param {typeof import("bullmq")} library BullMQ, or the module that replaces it @returns {Send} */
+function bullmqApplication({ Queue, Worker }) {
+  const connection = { path: socket }
+  const queue = new Queue(queueName, { connection, defaultJobOptions: {
+    attempts: 3, backoff: { type: "exponential", delay: backoff * 1000 }, removeOnComplete: results ? { age: 3600 } : true,
+    ...(delay && { delay: delay * 1000 }),
+  } })
+  const options = { connection, concurrency: consumers * batch }
+  const handleJob = async (job) => libraryHandler(job.data, job.attemptsMade + 1)
+
+  for (const name of consumers > 0 ? servedNames : []) {
+    // The listener counts the jobs, so a round cannot end without all of its events.
+    if (listener) new Worker(name, async () => {}, options).on("completed", handleJob)
+    else new Worker(name, handleJob, options)
+  }
+
+  return (jobs) => batch > 1
+    ? queue.addBulk(jobs.map((data) => ({ name: "job", data })))
+    : queue.add("job", jobs[0])
+}
+
 /** @type {Record<string, () => Send>} Each starts its consumers. */
 const clients = {
   minimal() {
@@ -124,7 +145,7 @@ const clients = {
   },
 
   node() {
-    const open = (name) => new ngxQueues.Queue(name, results ? { finishedRetentionSeconds: 3600 } : {}, { project: "o/p" })
+    const open = (name) => new ngxQueues.Queue(name, results ? { finishedRetentionSeconds: 3600 } : {})
     const queue = open(queueName)
     const job = { run: async ({ data, attempt }) => libraryHandler(data, attempt), attempts: 3, delaysSeconds: [backoff] }
 
@@ -136,23 +157,9 @@ const clients = {
       : queue.send("job", jobs[0], { delaySeconds: delay })
   },
 
-  bullmq() {
-    const { Queue, Worker } = createRequire(`${packages}/`)("bullmq")
-    const connection = { path: socket }
-    const queue = new Queue(queueName, { connection, defaultJobOptions: {
-      attempts: 3, backoff: { type: "exponential", delay: backoff * 1000 }, removeOnComplete: results ? { age: 3600 } : true,
-      ...(delay && { delay: delay * 1000 }),
-    } })
+  bullmq: () => bullmqApplication(createRequire(`${packages}/`)("bullmq")),
 
-    for (const name of consumers > 0 ? servedNames : []) {
-      new Worker(name, async (job) => libraryHandler(job.data, job.attemptsMade + 1),
-        { connection, concurrency: consumers * batch })
-    }
-
-    return (jobs) => batch > 1
-      ? queue.addBulk(jobs.map((data) => ({ name: "job", data })))
-      : queue.add("job", jobs[0])
-  },
+  adapter: () => bullmqApplication(createRequire(new URL("../../src/clients/node/", import.meta.url))("ngx-queues/bullmq")),
 }
 
 const send = clients[client]()

@@ -25,7 +25,6 @@ def use_package():
     sys.path.insert(0, str(Path(__file__).parents[2] / "src/clients/python"))
     from ngx_queues import Queue, Worker
 
-    os.environ["QUEUES_PROJECT"] = "o/p"
     queue = Queue(QUEUE)
     worker = Worker(queue, concurrency=SETTINGS["consumers"])
     worker.handler("job")(handle_job)
