@@ -34,7 +34,7 @@ is_deeply([$summary =~ /([\d.]+) times/g],
           [map { (row($_))[0] } 'Ten concurrent senders', 'One sequential sender, concurrency 1'],
           'the Node.js package beside BullMQ');
 
-my ($node, $python) = split /the Python package/, $benchmarks;
+my ($node, $adapter, $python) = split /the module `|the Python package/, $benchmarks;
 
 # The lowest and highest value of a column, among the rows whose name matches.
 
@@ -50,6 +50,7 @@ is_deeply([$page =~ /\d\.\d\d/g], [
     range($node, 'bytes per waiting job', 3),
     (map { range($node, $_, 1) } 'sequential', '100 per second', 'Handlers', 'idle'),
     range($node, 'send to handler', 3), range($python, '', 3),
+    $adapter =~ /^\| [^|]+ \| (\d\S+)/mg,
 ], "the summary of the packages' results");
 
 done_testing;
