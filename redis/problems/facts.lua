@@ -8,12 +8,13 @@ local RateLimit, Settings = require('queue.rate_limit'), require('queue.settings
 local Failing, Subscription = require('push.failing'), require('push.subscription')
 local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
 local Policy, Waiting = require('push.policy'), require('problems.waiting')
-local LastRun, Audit = require('schedules.last_run'), require('retries.audit')
+local LastRun, Retries = require('schedules.last_run'), require('problems.retries')
+local Places = require('keyed.places')
 local call, try, floor = redis.call, redis.pcall, math.floor
 
 local WINDOW = 300              -- seconds of history that describe the present
+local LONG_WINDOW = 3 * 3600    -- all that the history keeps by minute
 local ENOUGH_ATTEMPTS = 10
-local SAMPLED_RETRIES = 20
 
 -- How old (s) a sample must be to measure from it.  A backlog that has started to shrink
 -- is reported sooner, or a recovery would still look like growth.
@@ -119,13 +120,47 @@ local function add_trend(queue, samples)
 end
 
 
+local function count_minutes(samples, field)
+    local minutes = 0
+
+    for _, sample in ipairs(samples) do
+        minutes = minutes + (sample[field] > 0 and 1 or 0)
+    end
+
+    return minutes
+end
+
+
 local function add_activity(queue, since_sample, samples)
     queue.ended_attempts = since_sample.acknowledged + since_sample.failed_attempts
     queue.stayed_visible = samples[2] and samples[1].visible > 0 and samples[2].visible > 0
+    queue.has_just_failed = since_sample.failed_attempts > 0
+    queue.failing_minutes = count_minutes(samples, 'failed_attempts')
+    queue.retrying_minutes = count_minutes(samples, 'retrying')
 
     for _, sample in ipairs(samples) do
         queue.ended_attempts = queue.ended_attempts + sample.acknowledged + sample.failed_attempts
     end
+end
+
+
+-- Whether a job may have succeeded since the oldest one was sent, within LONG_WINDOW.
+local function has_progress(plan, queue)
+    local since = queue.now - math.min(queue.oldest_age, LONG_WINDOW)
+    local since_sample, samples = History.latest(plan, queue, since - WINDOW, queue.now)
+
+    for _, sample in ipairs(samples) do
+        -- A sample can be taken late in its minute, and so after the send.
+        if sample.acknowledged > 0 and sample.at > since - (sample.backlog > 0 and 60 or 0) then
+            return true
+        end
+    end
+
+    -- The first minute of a history can lack its point.
+    local starts_later = queue.oldest_age < LONG_WINDOW and samples[1]
+                         and samples[#samples].at > since + 60
+
+    return (starts_later and queue or since_sample).acknowledged > 0
 end
 
 
@@ -135,14 +170,16 @@ end
 function Facts.read(plan, queue, subscription)
     local now, since_sample, samples, wait = Context.now(), queue, {}, nil
     local expired_at, dropped_at, forwarded_at, max_backlog, packed_options, cursor,
-          batched, unrecorded_at
-        = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'dt', 'mx', 'op', 'cur', 'nb', 'fz'))
+          batched, unrecorded_at, deleted, scheduled, first_place
+        = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'dt', 'mx', 'op', 'cur', 'nb', 'fz',
+                      'rd', 'sc', 'pd'))
     local options = Settings.options(packed_options)
 
     queue.id, queue.topic = plan.q, plan.sub and topic_name(plan) or ''
     queue.now, queue.retention = floor(now / 1000), plan.ret / 1000
     queue.is_fifo, queue.is_paused = plan.fifo, options.is_paused
     queue.is_held_by_rate = options.rate and RateLimit.is_holding(plan.root, plan.q)
+    queue.has_group_limit = plan.fifo or options.max_per_group > 0
     queue.backlog = queue.visible + queue.in_flight
     queue.max_backlog = tonumber(max_backlog) or 0
     queue.last_expired = queue.expired > 0 and tonumber(expired_at) or 0
@@ -162,10 +199,21 @@ function Facts.read(plan, queue, subscription)
     add_trend(queue, samples)
     add_activity(queue, since_sample, samples)
 
+    -- A replacement, which counts as a deletion, restarts a job's age.  Beside scheduled
+    -- messages, so does postponing: see queue/delay.lua.
+    queue.can_age_restart = not plan.fifo and (deleted or scheduled)
+
+    local is_slow = queue.stayed_visible
+                    and (queue.visible > queue.ended_attempts or Places.has_grouped(first_place))
+
+    queue.key_wait = deleted and is_slow and not plan.fifo and Waiting.longest_of_keys(plan) or 0
+
     -- These take several commands, and few queues need them.
-    function queue.repeated_failures(failures)
-        return Audit.count_repeated(plan, SAMPLED_RETRIES, failures)
-    end
+    function queue.repeated_failures(times) return Retries.count_repeated(plan, times) end
+    function queue.failing_schedule(times) return Retries.failing_schedule(plan, times) end
+    function queue.lacks_handler() return Retries.lack_handler(plan) end
+    function queue.has_progress() return has_progress(plan, queue) end
+    function queue.has_workers() return call('EXISTS', Keys.workers(plan.root, plan.q)) == 1 end
 
     function queue.blocked_schedule(seconds)
         return LastRun.find_blocked(plan, seconds)
@@ -174,7 +222,7 @@ function Facts.read(plan, queue, subscription)
     function queue.longest_wait()
         wait = wait or Waiting.longest(plan, queue, cursor or '0-0', batched)
 
-        return wait
+        return math.max(wait, queue.key_wait)
     end
 
     return queue

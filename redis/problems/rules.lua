@@ -28,9 +28,11 @@ local RECENT_EXIT = 600             -- of a Pub/Sub message after too many attem
 local BRIEF_FAILURE = 3
 local BLOCKED_SCHEDULE = 3600       -- a long job on a short schedule is a way to run always
 local RECENT_LOST_RESULT = 3600
+local LASTING = 300                 -- longer than a rollout or a few quick retries
 
 local GROWING_MESSAGES = 5
 local FAILING_RETRIES, REPEATED_FAILURES = 5, 4
+local BURST_MINUTES, MOST_MINUTES = 2, 4        -- of the last five
 local PROVEN_DELIVERIES = 10
 local UNITS = { { 86400, 'day' }, { 3600, 'hour' }, { 60, 'minute' } }
 
@@ -93,12 +95,23 @@ local function deliveries_failing(queue)
 end
 
 
+-- A burst of failures is over, and has left no job behind.  An empty queue alone does not
+-- show that: other hosts finish the jobs of a broken one, and Laravel acknowledges final
+-- failures.
+local function has_recovered(queue)
+    local attempts = queue.attempts
+
+    return queue.backlog == 0 and attempts.dead_lettered == 0 and attempts.total > attempts.failed
+           and not queue.has_just_failed and queue.failing_minutes <= BURST_MINUTES
+end
+
+
 local function jobs_failing(queue)
     local attempts = queue.attempts
 
     -- Receiving a dead letter to inspect it is no failure.
     if queue.push or queue.sources > 0 and queue.retrying == 0
-        or not is_failing(attempts.failed, attempts.total)
+        or not is_failing(attempts.failed, attempts.total) or has_recovered(queue)
     then
         return
     end
@@ -119,13 +132,45 @@ end
 
 
 local function retries_failing(queue)
-    local count = not queue.push and queue.retrying >= FAILING_RETRIES
-                  and queue.repeated_failures(REPEATED_FAILURES) or 0
+    local is_lasting = queue.oldest_age >= LASTING and queue.failed_attempts > 0
+
+    if queue.push or queue.retrying < (is_lasting and 1 or FAILING_RETRIES) then
+        return
+    end
+
+    local count = queue.repeated_failures(REPEATED_FAILURES)
 
     if count >= FAILING_RETRIES then
         return format('At least %d waiting retries have each failed %d times or more.', count,
                       REPEATED_FAILURES),
                'Read their failure reasons.'
+    end
+
+    local schedule = is_lasting and queue.failing_schedule(REPEATED_FAILURES)
+
+    if schedule then
+        return format('The last run of the schedule "%s" has failed %d times or more.', schedule,
+                      REPEATED_FAILURES),
+               'Read its failure reason.'
+    end
+
+    if is_lasting and count > 0 and not queue.has_progress() then
+        return format('%s failed %d times or more, and no job is succeeding.',
+                      plural(count, 'job'), REPEATED_FAILURES),
+               'Read the failure reasons.'
+    end
+end
+
+
+-- The message omits the job's name, because queues.get does not allow reading messages.
+local function no_handler(queue)
+    local is_lasting = queue.oldest_age >= LASTING
+                       or queue.can_age_restart and queue.retrying_minutes >= MOST_MINUTES
+
+    if queue.retrying > 0 and is_lasting and not queue.push and queue.lacks_handler() then
+        return 'Workers receive jobs for which they have no handler.',
+               "Find the job's name in the failure reasons. Deploy its handler, or correct the "
+               .. 'sender and delete those jobs.'
     end
 end
 
@@ -140,7 +185,8 @@ local function schedule_blocked(queue)
     if name then
         return format('The schedule "%s" skips its runs, because its job from %s ago has not '
                       .. 'finished.', name, duration(queue.now - last_run)),
-               'Find that job under the last run of the schedule. Fix it, or delete it.'
+               'Find that job under the last run of the schedule. Fix it, or delete it. '
+               .. 'If it hangs, also restart its worker.'
     end
 end
 
@@ -231,8 +277,24 @@ end
 
 
 local function has_waited(queue, seconds)
-    return queue.visible > 0 and queue.sources == 0 and queue.oldest_age > seconds
-           and queue.longest_wait() > seconds
+    return queue.visible > 0 and queue.sources == 0
+           and max(queue.oldest_age, queue.key_wait) > seconds and queue.longest_wait() > seconds
+end
+
+
+local function worker_advice(queue)
+    if queue.is_fifo and queue.retrying > 0 then
+        return 'A waiting retry blocks its group, so read the failure reasons. '
+               .. 'If other groups wait too, check the workers.'
+    end
+
+    if queue.in_flight <= queue.retrying then
+        return 'No job is running. Check the workers.'
+    end
+
+    return (queue.has_group_limit and 'Look for a running job that blocks its group. '
+            or 'Look for a running job that hangs. ')
+           .. 'If there is none, add workers, or make them faster.'
 end
 
 
@@ -243,8 +305,7 @@ local function describe_backlog(queue, found, growth)
            (next(found) or is_rate_limited(queue))
            and 'Another problem of this queue may be the cause.'
            or queue.push and "Check the subscription's concurrency and rate limits."
-           or queue.in_flight > queue.retrying and 'Add workers, or make them faster.'
-           or 'No job is running. Check the workers.'
+           or worker_advice(queue)
 end
 
 
@@ -256,7 +317,10 @@ local function no_workers(queue)
         and queue.sources == 0 and (queue.stayed_visible or has_waited(queue, GROWING_AGE))
     then
         return plural(queue.visible, 'message') .. ' waiting, and none is running.',
-               'Start a worker, or check its log, its project and its key.'
+               queue.has_workers()
+               and 'A worker has checked in, but takes none of them. It may be busy with '
+                   .. 'another queue, or a handler may hang.'
+               or 'Start a worker, or check its log, its project and its key.'
     end
 end
 
@@ -335,6 +399,7 @@ Rules.LIST = {
       'push' },
     { 'dead_letters', 'Dead letters', WARNING, dead_letters },
     { 'no_workers', 'No workers', WARNING, no_workers, 'backlog' },
+    { 'no_handler', 'No handler', WARNING, no_handler },
     { 'retries_failing', 'Retries are failing', WARNING, retries_failing },
     { 'schedule_blocked', 'Schedule is blocked', WARNING, schedule_blocked },
     { 'backlog_growing', 'Backlog is growing', WARNING, backlog_growing, 'backlog' },

@@ -5,7 +5,7 @@ local Waiting = ...
 local Lib, Key = require('lib.lib'), require('queue.key')
 local Context, Entry = require('lib.context'), require('queue.entry')
 local Dead, Groups = require('queue.dead'), require('groups.groups')
-local Fifo = require('fifo.fifo')
+local Fifo, Places = require('fifo.fifo'), require('keyed.places')
 local call, earlier = redis.call, Lib.earlier
 
 local SAMPLED_GROUPS = 10
@@ -74,4 +74,12 @@ function Waiting.longest(plan, counts, cursor, batched)
 
     -- Parked retries have no due time, but they wait if nothing is running.
     return (plan.fifo or counts.in_flight > counts.retrying) and 0 or counts.oldest_age
+end
+
+
+-- The same for job keys.  A replacement has a new age, but keeps its key's place.
+function Waiting.longest_of_keys(plan)
+    local now = Context.now()
+
+    return math.max(0, math.floor((now - (Places.earliest(plan) or now)) / 1000))
 end

@@ -480,8 +480,8 @@ end
 
 
 -- Returns by how much a queue's totals have grown since its last sample, and its samples
--- between two times (s), the newest first.  A sample has at, backlog, visible and its minute's
--- part of the totals.
+-- between two times (s), the newest first.  A sample has at, backlog, visible, retrying and
+-- its minute's part of the totals.
 function History.latest(queue, totals, from, to)
     local fields = try('HMGET', Keys.history(queue), 's', 'r', 'm', 'f', 'fm')
     local state, samples = decode_state(fields[1], STATE), {}
@@ -506,6 +506,7 @@ function History.latest(queue, totals, from, to)
         samples[#samples + 1] = counts and {
             at = step * 60, backlog = counts[4] + counts[5], acknowledged = counts[2],
             dead_lettered = counts[3], visible = counts[4],
+            retrying = failed[step] and failed[step][1] or 0,
             failed_attempts = failed[step] and failed[step][2] or 0 }
     end
 

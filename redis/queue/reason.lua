@@ -23,6 +23,7 @@ local UNKNOWN = 'worker: No reason was recorded.'
 local EXPIRED = 'expired: The retention ended.'
 local EARLIER = ' The last failure was '
 local LAST_ERROR = " The subscription's last error was "
+local NO_HANDLER = 'this worker has no handler for '    -- as both packages write it
 local ORIGIN_BYTES = 64             -- of a dead letter: see queue/dead.lua
 local KEEP = 86400                  -- seconds
 local KEY_OVERHEAD = 160            -- bytes of an expiring key, without its value
@@ -82,6 +83,12 @@ function Reason.attributes_without_stack(attributes)
     local stack = last and find(attributes, Reason.STACK, last, true)
 
     return stack and sub(attributes, 1, stack - 1) .. '"}' or attributes
+end
+
+
+-- reason may be nil.
+function Reason.is_missing_handler(reason)
+    return find(reason or '', NO_HANDLER, 1, true) ~= nil
 end
 
 

@@ -108,6 +108,10 @@ function Retry.apply(queue, lease, id, delivery, ends, now)
 
     if lease.reason then
         field.failure, field.is_earlier = lease.reason, false
+
+    elseif lease.is_unattempted and lease.ms > 0 and Reason.is_missing_handler(field.failure) then
+        -- The job's own handler postpones it now, which must not look like no_handler.
+        field.failure = nil
     end
 
     if lease.is_fatal then

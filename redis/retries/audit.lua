@@ -10,8 +10,6 @@
 -- trigger the audit.  It does not keep an idle project awake.
 
 local Audit = ...
-local Context = require('lib.context')
-local TokenField = require('queue.token_field')
 local Fifo, Lib = require('fifo.fifo'), require('lib.lib')
 local Report, Key = require('lib.report'), require('queue.key')
 local Keys, Waits = require('queue.keys'), require('retries.waits')
@@ -19,13 +17,12 @@ local Lifetime = require('lib.lifetime')
 local call, try, match, random = redis.call, redis.pcall, string.match, math.random
 
 local STEP = 100                -- records or index entries
-local SAMPLE_PAGES = 5
 local FIFO_STEP = 20            -- groups, each of which can have many records
 
 
 -- Returns the token field or record of each message, and its deadline.  Of a FIFO queue,
 -- it also returns the entries by id.
-local function read_deliveries(queue, ids)
+function Audit.read_deliveries(queue, ids)
     if not queue.fifo then
         return call('HMGET', queue[Key.deliveries], unpack(ids)),
                call('ZMSCORE', queue[Key.deadlines], unpack(ids))
@@ -52,42 +49,6 @@ local function read_deliveries(queue, ids)
 end
 
 
--- How many of the retries that are due last have failed so often.  Postponed ones do not
--- count, so it reads a few more pages if there are any.
-function Audit.count_repeated(queue, sample, failures)
-    local count, sampled = 0, 0
-
-    for page = 1, SAMPLE_PAGES do
-        local ids = redis.pcall('ZRANGE', Waits.key(queue), (page - 1) * sample,
-                                page * sample - 1, 'REV')
-
-        if not ids[1] then
-            break
-        end
-
-        local fields, deadlines, entries = read_deliveries(queue, ids)
-
-        for index, id in ipairs(ids) do
-            local field = fields[index]
-
-            if field and field:sub(1, 1) ~= TokenField.NOBODY then
-                local score = Waits.score(field, tonumber(deadlines[index]) or 0, Context.now())
-                local receives = entries and entries[id].count or match(field, ':(%d+):')
-
-                sampled = sampled + 1
-                count = count + ((score or 0) > 0 and tonumber(receives) >= failures and 1 or 0)
-            end
-        end
-
-        if sampled >= sample or #ids < sample then
-            break
-        end
-    end
-
-    return count
-end
-
-
 -- Gives messages the index entries that their records call for.  Returns whether a
 -- count was wrong, and how many of them are indexed.
 local function correct(queue, ids, now)
@@ -95,7 +56,7 @@ local function correct(queue, ids, now)
         return false, 0
     end
 
-    local fields, deadlines = read_deliveries(queue, ids)
+    local fields, deadlines = Audit.read_deliveries(queue, ids)
     local scores = call('ZMSCORE', Waits.key(queue), unpack(ids))
     local change, begun, was_wrong, indexed = Waits.change(), {}, false, 0
 

@@ -40,21 +40,53 @@ function LastRun.is_in_queue(queue, state)
 end
 
 
--- Returns the name and the last run of a schedule that has skipped a run at least so many
--- seconds after that one, and still waits for it.
+-- Returns the states of a queue's schedules, each with name and is_declared.
 -- Cost: O(size of the settings hash).
-function LastRun.find_blocked(queue, seconds)
+local function read_states(queue)
+    local states = {}
+
     for field, value in pairs(Lib.by_name(call('HGETALL', queue.settings))) do
         local prefix, name = match(field, '^(.:)(.*)')
         local is_declared = prefix == ScheduleState.DECLARED
         local state = (is_declared or prefix == ScheduleState.STORED)
                       and ScheduleState.parse(value)
 
-        if state and state.through - state.last_run >= seconds
-            and LastRun.is_in_queue(queue, state)
-            and (is_declared or ScheduleList.skips_overlap(queue.settings, name))
+        if state then
+            state.name, state.is_declared = name, is_declared
+            states[#states + 1] = state
+        end
+    end
+
+    return states
+end
+
+
+-- Returns the ids that the last runs have in retries/waits.lua, and their schedules' names
+-- by id.  A run may have left the queue.
+function LastRun.list(queue)
+    local ids, names = {}, {}
+
+    for _, state in ipairs(read_states(queue)) do
+        local generation, id, field = parse(state)
+
+        if generation == queue.gen then
+            id = queue.fifo and field or id
+            ids[#ids + 1], names[id] = id, state.name
+        end
+    end
+
+    return ids, names
+end
+
+
+-- Returns the name and the last run of a schedule that has skipped a run at least so many
+-- seconds after that one, and still waits for it.
+function LastRun.find_blocked(queue, seconds)
+    for _, state in ipairs(read_states(queue)) do
+        if state.through - state.last_run >= seconds and LastRun.is_in_queue(queue, state)
+            and (state.is_declared or ScheduleList.skips_overlap(queue.settings, state.name))
         then
-            return name, state.last_run
+            return state.name, state.last_run
         end
     end
 end

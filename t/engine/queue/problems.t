@@ -8,7 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Functions;
-use NgxQueues::Groups 'send_keyed';
+use NgxQueues::Groups qw/send_keyed send_to/;
 use NgxQueues::Topics;
 
 NgxQueues::Functions::start();
@@ -18,6 +18,7 @@ my ($queue, $is_fifo, $groups);
 sub status { return named('queue_status', $_[0] // $queue)->{queues}[0] }
 sub codes { return join ' ', map { $_->{code} } @{ status(@_)->{problems} } }
 sub minor { return join ' ', map { $_->{code} } grep { $_->{is_minor} } @{ status()->{problems} } }
+sub advice { return status()->{problems}[0]{advice} }
 sub first_message { return status(@_)->{problems}[0]{message} }
 
 sub maintain {
@@ -62,6 +63,24 @@ sub fail_jobs {
     return map { (add(1), fail_next($seconds // 7200)) } 1 .. $count;
 }
 
+# A reason that starts with "-" postpones the job.
+sub report_next {
+    my ($seconds, $reason) = @_;
+    my $id = receive();
+
+    return f('report_failure', $queue, 1, token(), $seconds, $reason, $id);
+}
+
+sub ack_next { return map { ack($queue, 1, receive(), token()) } 1 .. $_[0] }
+sub fail_four_times { return map { fail_next($_) } 0, 0, 0, $_[0] // 40_000 }
+
+sub offer_run {
+    advance($_[0]);
+
+    return named('schedule_send', "q$queue", 'tick', 1, 1, now_s(), now_s() + 1, 0, 1, 1,
+                 $is_fifo ? 'g' : '', 'x', '', 0, '');
+}
+
 sub update { return named('queue_update', "q$queue", @_) }
 
 sub with_dead_letters {
@@ -72,11 +91,11 @@ sub with_dead_letters {
     return $dead;
 }
 
-# Runs in both kinds of queue, from 10 seconds into an hour.
+# Runs in both kinds of queue by default, from 10 seconds into an hour.
 sub scenario {
-    my ($name, $code) = @_;
+    my ($name, $code, @kinds) = @_;
 
-    for my $kind (qw/standard fifo/) {
+    for my $kind (@kinds ? @kinds : qw/standard fifo/) {
         $r->call('FLUSHALL');
         advance(3610 - now_s() % 3600);
         ($queue, $is_fifo) = (create('jobs', kind => $kind), $kind eq 'fifo');
@@ -121,7 +140,7 @@ scenario 'the latest attempts' => sub {
     fail_jobs(9, 0);
     is(counts($queue), '0 0 0', 'the queue is empty');
     is(first_message(), '9 of the last 10 attempts failed.', 'they show immediately');
-    like(status()->{problems}[0]{advice}, qr/dead letters/, 'which have the reasons');
+    like(advice(), qr/dead letters/, 'which have the reasons');
     fail_next(0, $dead) for 1 .. 5;
     is(codes($dead), 'dead_letters', 'dead letters that fail again are only that');
 
@@ -174,10 +193,7 @@ for my $gap (2, 30, 240) {
         minutes(1);
         advance(60 * $gap);
         add(1);
-
-        my $id = receive();
-
-        f('report_failure', $queue, 1, token(), 7200, '-', $id);
+        report_next(7200, '-');
         minutes(7);
         is(codes(), 'retrying', 'is no failure');
     };
@@ -189,10 +205,7 @@ scenario 'a job that is postponed after old failures' => sub {
     ack($queue, 1, receive(), token());
     minutes(7);
     add(1);
-
-    my $id = receive();
-
-    f('report_failure', $queue, 1, token(), 7200, '-', $id);
+    report_next(7200, '-');
     is(codes(), 'retrying', 'is no failure');
     minutes(65);
     is(codes(), 'retrying', 'also an hour later');
@@ -248,7 +261,7 @@ scenario 'an old backlog' => sub {
     is(codes(), '', 'a retry counts from its due time');
     advance(1);
     is(codes(), 'old_backlog', 'for 15 minutes');
-    like(status()->{problems}[0]{advice}, qr/No job is running/, 'the workers have stopped');
+    like(advice(), qr/No job is running/, 'the workers have stopped');
 };
 
 scenario 'no workers' => sub {
@@ -258,6 +271,9 @@ scenario 'no workers' => sub {
     is(codes(), '', 'an attempt has ended in the last five minutes');
     minutes(2);
     is(codes(), 'no_workers', 'none has');
+    like(advice(), qr/^Start a worker/, 'no worker is listed');
+    named('worker_check_in', 0, "q$queue", qw/id running name 1 1 0/);
+    like(advice(), qr/^A worker has checked in/, 'one is');
     update(pa => 1);
     is(codes(), 'paused', 'a pause explains that');
     update(pa => 0);
@@ -287,10 +303,7 @@ scenario 'a few jobs that always fail' => sub {
 
         add(1);
         fail_next(0) for 2 .. $failures;
-
-        my $id = receive();
-
-        f('report_failure', $queue, 1, token(), 7200, $reason // 'worker: secret', $id);
+        report_next(7200, $reason // 'worker: secret');
         minutes(1);
         succeed(10);
     };
@@ -303,31 +316,185 @@ scenario 'a few jobs that always fail' => sub {
     unlike(first_message(), qr/secret/, 'the message has no reason');
 
     for (add(25)) {
-        my $id = receive();
-
-        f('report_failure', $queue, 1, token(), 9000, '-', $id);
+        report_next(9000, '-');
     }
 
     like(codes(), qr/^retries_failing/, 'later postponed jobs do not hide them');
 };
 
-scenario 'a blocked schedule' => sub {
-    my $offer = sub {
-        advance($_[0]);
-        named('schedule_send', "q$queue", 'tick', 1, 1, now_s(), now_s() + 1, 0, 1, 1,
-              $is_fifo ? 'g' : '', 'x', '', 0, '');
-    };
+sub has { return scalar grep { $_ eq $_[0] } split ' ', codes() }
 
+scenario 'one job that keeps failing in a quiet queue' => sub {
+    succeed(1);
+    minutes(1);
+    advance(1);
+    add(1);
+    fail_four_times();
+    minutes(5);
+    ok(!has('retries_failing'), 'it is 299 seconds old');
+    advance(1);
+    ok(has('retries_failing'), 'and 300');
+    succeed(1);
+    ok(!has('retries_failing'), 'another job has succeeded');
+    minutes(180);
+    ok(!has('retries_failing'), 'within three hours');
+    minutes(2);
+    ok(has('retries_failing'), 'but none since');
+};
+
+for my $case ([ 'a new queue', sub { } ], [ 'a queue without a history', sub { minutes(10) } ],
+              [ 'a minute whose sample is late', sub { succeed(1); minutes(2); advance(70) } ])
+{
+    scenario "one bad job in a batch, in $case->[0]" => sub {
+        $case->[1]->();
+        add(1);
+        fail_four_times();
+        succeed(9);
+        minutes(20);
+        ok(!has('retries_failing'), 'is silent');
+    };
+}
+
+scenario 'a schedule that fails in a busy queue' => sub {
     named('schedule_check', "q$queue", 'tick', 1, 0);
-    $offer->(1);
+    offer_run(1);
+    fail_next($_) for 0, 0, 400;
+    add(1);
+    fail_four_times();
+    fail_jobs(25, 40_000);
+    minutes(6);
+    succeed(20);
+    is(codes(), 'retrying', 'three failures, beside another job with four');
+    advance(60);
+    fail_next(60);
+    like(codes() . first_message(), qr/^retries_failing.*"tick"/, 'four, though 26 retries are due later');
+    advance(60);
+    report_next(60, '-');
+    is(codes(), 'retrying', 'it is postponed');
+    advance(60);
+    ack_next(1);
+    is(codes(), 'retrying', 'it has succeeded');
+};
+
+sub burst {
+    fail_jobs(6, 10);
+    advance(10);
+
+    return ack_next(6);
+}
+
+scenario 'a burst of failures whose jobs then succeed' => sub {
+    burst();
+    is(codes(), 'jobs_failing', 'until the next sample');
+    minutes(1);
+    is(codes(), '', 'and no longer');
+    add(1);
+    is(codes(), 'jobs_failing', 'unless a job is left');
+    ack_next(1);
+    burst();
+    minutes(1);
+    is(codes(), '', 'failures in two minutes');
+    burst();
+    minutes(1);
+    is(codes(), 'jobs_failing', 'in three, as with a broken host');
+};
+
+my $NO_HANDLER = 'worker: secret: Error: this worker has no handler for "secret"';
+
+scenario 'a missing handler' => sub {
+    add(26);
+    report_next(7200, '-worker: rate limited') for 1 .. 25;
+    advance(299);
+    report_next(60, "-$NO_HANDLER");
+    is(codes(), 'retrying', 'during a rollout');
+    advance(1);
+    is(codes(), 'no_handler retrying', 'after five minutes, among other postponed jobs');
+    unlike(first_message() . advice(), qr/secret/, 'without the name of the job');
+    advance(60);
+    report_next(60, '-');
+    is(codes(), 'retrying', 'the new handler postpones the job');
+    advance(60);
+    report_next(60, $NO_HANDLER);
+    is(codes(), 'no_handler retrying', 'an old job fails for that cause');
+    update(rp => 600);
+    advance(60);
+    receive();
+    advance(7201);
+    counts($queue);
+    ok(has('retrying') && !has('no_handler'), 'its next attempt has timed out');
+};
+
+for my $cause (qw/replaced scheduled/) {
+    scenario "a missing handler of a $cause job, whose age restarts" => sub {
+        if ($cause eq 'scheduled') {
+            put($queue, 1000, 'x');
+            minutes(17);
+        }
+
+        for my $minute (0 .. 4) {
+            advance(1);
+            send_keyed($queue, 0, [qw/_1 rkey/]) if $cause eq 'replaced';
+            report_next(60, "-$NO_HANDLER");
+            is(has('no_handler'), $minute == 4 ? 1 : 0, "after $minute minutes");
+            minutes(1);
+        }
+    }, 'standard';
+}
+
+for my $case ([ 'slow workers', '_1', 0 ], [ 'a debounce', '_1', 5 ], [ 'fair groups', 'a1', 0, fg => 1 ]) {
+    my ($name, $body, $delay, @settings) = @$case;
+
+    scenario "a backlog of jobs that keep being replaced, with $name" => sub {
+        $queue = create('keyed', @settings);
+
+        for my $minute (1 .. 17) {
+            send_keyed($queue, $delay, map { [ $body, "r$_" ] } 1 .. 30);
+            minutes(1);
+            ack_next(1);
+            is(codes(), '', 'within 15 minutes') if $minute == 15;
+        }
+
+        like(codes() . first_message(), qr/^old_backlog.* 16 minutes/, 'the wait of a key counts');
+        ack_next(29);
+        is(codes(), '', 'until the workers catch up');
+    }, 'standard';
+}
+
+scenario 'a replaced job behind higher priorities' => sub {
+    update(pr => 1);
+
+    for (1 .. 16) {
+        send_keyed($queue, 0, [qw/_1 rkey/]);
+        send_to($queue, 0, '5p1');
+        minutes(1);
+        ack_next(1);
+    }
+
+    is(codes(), 'old_backlog', 'is a backlog, though other jobs run');
+}, 'standard';
+
+scenario 'the advice for a backlog' => sub {
+    add(3);
+    receive();
+    advance(901);
+    like(advice(), $is_fifo ? qr/running job that blocks its group/ : qr/job that hangs/, 'a job runs');
+    $is_fifo ? fail_next(60) : update(gl => 1);
+    like(advice(), $is_fifo ? qr/^A waiting retry blocks/ : qr/running job that blocks its group/,
+         'a group can be blocked');
+};
+
+scenario 'a blocked schedule' => sub {
+    named('schedule_check', "q$queue", 'tick', 1, 0);
+    offer_run(1);
 
     my $id = receive();
 
-    $offer->(3599);
+    offer_run(3599);
     advance(1);
     is(codes(), '', 'it has skipped a run within the hour');
-    $offer->(0);
+    offer_run(0);
     like(codes() . first_message(), qr/^schedule_blocked.*"tick"/, 'and one after it');
+    like(advice(), qr/restart its worker/, 'deleting a job that hangs frees no slot');
     ack($queue, 1, $id, token());
     is(codes(), '', 'its job has left');
 };
