@@ -92,6 +92,7 @@ class QueueHealth {
         facts: [this.reason !== "" && ["For example: ", h("code", {}, oneLine(this.reason))]],
         actions: counts.retrying ? retries : [counts.visible > 0 && this.showVisible],
       }
+      case "no_handler":
       case "retrying": return { actions: retries }
       case "no_workers": return { actions: [this.showWorkers] }
       case "schedule_blocked": return { actions: [this.showSchedules] }

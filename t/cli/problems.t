@@ -73,6 +73,10 @@ serve({ %{ $resources[0] },
 is(join(' ', $mock->ok(qw/queues get a/)->{out} =~ /: queuectl \w+ (\S+)/g),
    'workers reasons history run-now search list', 'the commands for problems of jobs');
 
+serve({ %{ $resources[0] }, problems => [map { problem($_, 'warning', 1) } qw/no_handler old_backlog/] });
+like($mock->ok(qw/queues get a/)->{out}, qr/reasons a --state retrying\n.* run-now.*peek a --state running$/ms,
+     'and for a missing handler and a backlog');
+
 serve({ %{ $resources[0] }, deliveriesChecked => \0 });
 like($mock->ok(qw/queues get a/)->{out}, qr/^Health +Push deliveries not checked$/m, 'a partial verdict');
 
