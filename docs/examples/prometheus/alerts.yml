@@ -330,7 +330,7 @@ groups:
         expr: max(queues_queues_left_out) > 0 or min(queues_projects_complete) == 0
         for: 1h
         labels:
-          severity: info
+          severity: warning
         annotations:
           summary: "Metrics omit some queues or projects"
           description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics. For other causes, see queues_projects_complete in docs/reference/metrics.md."

@@ -372,7 +372,7 @@ tests:
         eval_time: 70m
         exp_alerts:
           - exp_labels:
-              severity: info
+              severity: warning
             exp_annotations:
               summary: Metrics omit some queues or projects
               description: "Their problems cause no alert. Adjust the queues= and project= parameters of queues_metrics. For other causes, see queues_projects_complete in docs/reference/metrics.md."
