@@ -19,18 +19,27 @@ my $MINUTES = 80;
 my $site = NgxQueues::Push->new(clock => 1, http => 'queues_redis_accept clock;',
                                 server => 'location = /metrics { queues_metrics; }');
 my $server = $site->server;
-my (%queues, %series, @long_job);
+my (%queues, %series, @long_job, %has_handler);
 
 sub queue { return $queues{ $_[0] } //= NgxQueues::Queue->new($server, name => @_) }
 
-# Jobs with the body "bad" fail, with the packages' default delays.
+# Works like a package with its default delays. A job's body says what its handler does.
 
 sub work {
     my ($queue) = @_;
 
     for my $job ($queue->drain) {
-        $job->{body} eq 'bad' ? $queue->fail((10, 60, 300, 1800)[ $job->{receiveCount} - 1 ] // 7200, 'no', $job)
-                              : $queue->ack($job);
+        my ($body, $attempt) = @$job{qw/body receiveCount/};
+
+        if ($body eq 'new' && !$has_handler{ $queue->name }) {
+            $server->client->post('/v1/receipts/visibility', { entries => [ {
+                receiptHandle => $job->{receiptHandle}, attempted => \0, visibilityTimeoutSeconds => 60,
+                reason => 'new: Error: this worker has no handler for "new"' } ] });
+        } elsif ($body eq 'bad' || $body eq 'once' && $attempt == 1) {
+            $queue->fail($body eq 'once' ? 0 : (10, 60, 300, 1800)[ $attempt - 1 ] // 7200, 'no', $job);
+        } else {
+            $queue->ack($job);
+        }
     }
 
     return;
@@ -49,6 +58,11 @@ my $reporting = $site->subscribe(queue => queue('reporting'), format => 'raw', r
 
 $server->client->delete(queue('reports')->path);
 
+queue($_)->send('new') for qw/renamed rollout/;
+queue('backup')->send('bad');
+queue('burst')->send(('once') x 6);
+work(queue('burst'));
+
 for my $minute (1 .. $MINUTES) {
     queue('codes')->send('x') if $minute % 3 == 1;
     queue('keyed')->send({ body => 'x', key => 'k' });
@@ -60,9 +74,16 @@ for my $minute (1 .. $MINUTES) {
     @long_job = queue('healthy')->receive(visibilityTimeoutSeconds => 7200) if $minute == 5;
     queue('healthy')->ack(@long_job) if $minute == 70;
 
+    %has_handler = (rollout => $minute > 8, renamed => $minute > 60);
+
+    if ($minute == 61) {
+        queue('backup')->post('/messages/run-now', {});
+        queue('backup')->ack(queue('backup')->receive);
+    }
+
     my $is_deploying = $minute >= 30 && $minute <= 32;
 
-    work(queue($_)) for qw/emails address mailing/, $is_deploying ? () : 'healthy';
+    work(queue($_)) for qw/emails address mailing backup burst renamed rollout/, $is_deploying ? () : 'healthy';
     wait_for { queue('reporting')->counts eq '0 0 0' && $reporting->status->{health} eq 'healthy' } if $minute <= 20;
     $server->client->delete($reporting->{at}) if $minute == 20;
     wait_for { queue('blocked')->get->{json}{problems}[0] } if $minute == 63;
@@ -78,6 +99,8 @@ my @expected = (
     (map { sprintf '{queue="%s", code="%s", severity="warning"}', split }
          'codes no_workers', 'codes old_backlog', 'keyed no_workers', 'emails retries_failing',
          'blocked schedule_blocked', 'reporting reports_dropped', 'address jobs_failing',
+         'address retries_failing', 'backup jobs_failing', 'backup retries_failing',
+         'renamed no_handler', 'keyed old_backlog',
          'customer full', 'customer subscription_paused', 'customer old_backlog', 'customer deliveries_failing'),
     '{reason="queue_full", severity="warning"}',
 );
@@ -91,12 +114,18 @@ spurt("$dir/test.json", JSON::PP->new->pretty->encode({
         promql_expr_test => [ {
             expr => 'max by (queue, code, reason, severity) (max_over_time(ALERTS{alertstate="firing"}[2h]))',
             eval_time => "${MINUTES}m", exp_samples => [ map { +{ labels => $_, value => 1 } } @expected ],
+        }, {
+            # Both fire without a gap until their fix, and then end.
+            expr => 'sum(count_over_time(ALERTS{alertstate="firing", queue=~"backup|renamed"}[29m30s]))',
+            eval_time => '60m', exp_samples => [ { labels => '{}', value => 2 * 30 } ],
+        }, {
+            expr => 'ALERTS{queue=~"backup|renamed"}', eval_time => '67m', exp_samples => [],
         } ],
     } ],
 }));
 
 is(reap(spawn({ out => "$dir/out" }, qw/promtool test rules/, "$dir/test.json"), 120), 0,
-   'each failure alerts, none is critical, and the healthy queue and the mailing are silent')
+   'each failure alerts, none is critical, and the other queues are silent')
     or diag(slurp("$dir/out") =~ s/, [{]/\n{/gr);
 
 $site->finish;
