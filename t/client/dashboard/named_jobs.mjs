@@ -203,7 +203,7 @@ export async function jobSummaries(t) {
   const queue = await t.api("GET", "/queues/jobs")
   const problem = (code, severity, minor) => ({ code, title: code, severity, minor, rank: 1, message: "The cause.", advice: "The fix." })
   queue.counts.retrying = queue.counts.inFlight = 5
-  queue.problems = [problem("full", "error", true), ...["no_workers", "no_handler", "retries_failing", "schedule_blocked", "results_dropped"].map((code) => problem(code, "warning")),
+  queue.problems = [problem("full", "error", true), ...["no_workers", "retries_failing", "schedule_blocked", "results_dropped"].map((code) => problem(code, "warning")),
     problem("old_backlog", "warning", true), problem("retrying", "info")]
   const record = (i) => ({
     messageId: String(i), sentAt: queue.createdAt, finishedAt: queue.createdAt, state: i === 1 ? "deadLettered" : "acknowledged", lastFailure: "worker: timeout",
@@ -221,12 +221,12 @@ export async function jobSummaries(t) {
   await t.login(page)
   const badges = within(page, "Needs attention").locator(".badge")
   await badges.first().waitFor()
-  t.is(await badges.evaluateAll((all) => all.map((badge) => badge.className)), Array(6).fill("badge warn"), "a minor error is a warning, and a minor warning needs no attention")
+  t.is(await badges.evaluateAll((all) => all.map((badge) => badge.className)), Array(5).fill("badge warn"), "a minor error is a warning, and a minor warning needs no attention")
 
   await follow(page, "jobs")
   await page.getByText("For example: worker: timeout").waitFor()
   t.is(await page.locator(".diagnosis").evaluateAll((rows) => rows.map((row) => [row.classList[1], ...[...row.querySelectorAll("button")].map((button) => button.textContent)].join())),
-    ["warn", "warn,Show workers", ...Array(2).fill("warn,Show failure reasons,Run all now…"), "warn,Show schedules", "warn,Show finished jobs", "", ""], "each problem has its tone and buttons")
+    ["warn", "warn,Show workers", "warn,Show failure reasons,Run all now…", "warn,Show schedules", "warn,Show finished jobs", "", ""], "each problem has its tone and buttons")
   await press(page, "Show finished jobs")
   await page.getByText("The newest 1,000 jobs, from").waitFor()
   t.is(await cells(within(page, "Finished jobs by name")), [["slow", "5", "1", "2.5 s", "1 min 30 s"], ["fast", "995", "0", "0 ms", "0 ms"]], "the slowest name is first")

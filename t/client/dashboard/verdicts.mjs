@@ -94,7 +94,7 @@ export async function fullProject(t) {
 }
 
 export async function stoppedWorker(t) {
-  for (const [name, retentionSeconds] of [["reports", 86400], ["brief", 60]]) {
+  for (const [name, retentionSeconds] of [["reports", 86400], ["renamed", 86400], ["brief", 60]]) {
     await t.api("POST", "/queues", { name, retentionSeconds })
     await send(t, name, 10)
   }
@@ -107,6 +107,11 @@ export async function stoppedWorker(t) {
   await agrees(t, page, queue(t, "reports"), "old_backlog")
   await settle(t, "reports", "ack")
   await t.until(page, within(page, "Health").getByText("Healthy"))
+
+  await settle(t, "renamed", "visibility", { attempted: false, visibilityTimeoutSeconds: 3600, reason: "this worker has no handler for invoice" })
+  await agrees(t, page, queue(t, "renamed"), "no_handler")
+  await press(page.locator(".diagnosis.warn"), "Show failure reasons")
+  await within(page, "Failure reasons").getByText("no handler for invoice").waitFor()
 }
 
 export async function retention(t) {
