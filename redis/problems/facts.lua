@@ -15,6 +15,7 @@ local call, try, floor = redis.call, redis.pcall, math.floor
 local WINDOW = 300              -- seconds of history that describe the present
 local LONG_WINDOW = 3 * 3600    -- all that the history keeps by minute
 local ENOUGH_ATTEMPTS = 10
+local SAMPLE_COST = 256         -- for Context.spend()
 
 -- How old (s) a sample must be to measure from it.  A backlog that has started to shrink
 -- is reported sooner, or a recovery would still look like growth.
@@ -149,6 +150,8 @@ local function has_progress(plan, queue)
     local since = queue.now - math.min(queue.oldest_age, LONG_WINDOW)
     local since_sample, samples = History.latest(plan, queue, since - WINDOW, queue.now)
 
+    Context.spend(#samples * SAMPLE_COST)
+
     for _, sample in ipairs(samples) do
         -- A sample can be taken late in its minute, and so after the send.
         if sample.acknowledged > 0 and sample.at > since - (sample.backlog > 0 and 60 or 0) then
@@ -212,8 +215,11 @@ function Facts.read(plan, queue, subscription)
     function queue.repeated_failures(times) return Retries.count_repeated(plan, times) end
     function queue.failing_schedule(times) return Retries.failing_schedule(plan, times) end
     function queue.lacks_handler() return Retries.lack_handler(plan) end
-    function queue.has_progress() return has_progress(plan, queue) end
     function queue.has_workers() return call('EXISTS', Keys.workers(plan.root, plan.q)) == 1 end
+
+    function queue.has_progress()
+        return count_minutes(samples, 'acknowledged') > 0 or has_progress(plan, queue)
+    end
 
     function queue.blocked_schedule(seconds)
         return LastRun.find_blocked(plan, seconds)
