@@ -23,7 +23,8 @@ my (%queues, %series, @long_job, %has_handler);
 
 sub queue { return $queues{ $_[0] } //= NgxQueues::Queue->new($server, name => @_) }
 
-# Works like a package with its default delays. A job's body says what its handler does.
+# Works like a package. A job's body says what its handler does. The default delays are
+# shortened to end in the middle of a minute, so that they do not race the next round.
 
 sub work {
     my ($queue) = @_;
@@ -33,10 +34,10 @@ sub work {
 
         if ($body eq 'new' && !$has_handler{ $queue->name }) {
             $server->client->post('/v1/receipts/visibility', { entries => [ {
-                receiptHandle => $job->{receiptHandle}, attempted => \0, visibilityTimeoutSeconds => 60,
+                receiptHandle => $job->{receiptHandle}, attempted => \0, visibilityTimeoutSeconds => 30,
                 reason => 'new: Error: this worker has no handler for "new"' } ] });
         } elsif ($body eq 'bad' || $body eq 'once' && $attempt == 1) {
-            $queue->fail($body eq 'once' ? 0 : (10, 60, 300, 1800)[ $attempt - 1 ] // 7200, 'no', $job);
+            $queue->fail($body eq 'once' ? 0 : (10, 30, 270, 1770)[ $attempt - 1 ] // 7200, 'no', $job);
         } else {
             $queue->ack($job);
         }
@@ -59,7 +60,7 @@ my $reporting = $site->subscribe(queue => queue('reporting'), format => 'raw', r
 $server->client->delete(queue('reports')->path);
 
 queue($_)->send('new') for qw/renamed rollout/;
-queue('backup')->send('bad');
+queue('backup')->send('x');
 queue('burst')->send(('once') x 6);
 work(queue('burst'));
 
@@ -67,7 +68,7 @@ for my $minute (1 .. $MINUTES) {
     queue('codes')->send('x') if $minute % 3 == 1;
     queue('keyed')->send({ body => 'x', key => 'k' });
     queue('emails')->send(('x') x 9, $minute <= 18 && $minute % 3 == 0 ? 'bad' : ());
-    queue('address')->send('bad') if $minute == 8;
+    queue($_)->send('bad') for $minute == 8 ? qw/address backup/ : ();
     queue($_)->post('/messages', { body => 'x' }) for 'customer', $minute <= 20 ? 'reporting' : ();
 
     queue('healthy')->send('x', { body => 'reminder', delaySeconds => 1500 }, { body => 'x', key => 'k', delaySeconds => 5 });
