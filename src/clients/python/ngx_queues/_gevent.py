@@ -41,7 +41,6 @@ def suspend_inherited_greenlets(pipe: Connection) -> list[object]:
     with (closing(loop.timer(1)) as timer,
           closing(loop.io(pipe.fileno(), 1)) as reader):
         kinds = type(timer), type(reader), type(loop.run_callback(lambda: None))
-    os.set_blocking(pipe.fileno(), True)  # libuv has changed it
     # A library's fork hook may have started a thread for this process.
     own = {thread.ident for thread in threading.enumerate()
            if thread is not threading.current_thread()}
