@@ -14,6 +14,7 @@ local call, try, floor = redis.call, redis.pcall, math.floor
 
 local WINDOW = 300              -- seconds of history that describe the present
 local LONG_WINDOW = 3 * 3600    -- all that the history keeps by minute
+local LONG_RETRY = 10           -- minutes of waiting, after which the example rules alert
 local ENOUGH_ATTEMPTS = 10
 local SAMPLE_COST = 256         -- for Context.spend()
 
@@ -171,7 +172,7 @@ end
 -- subscription is the record of its push subscription, if it has one.  Times are in
 -- seconds.
 function Facts.read(plan, queue, subscription)
-    local now, since_sample, samples, wait = Context.now(), queue, {}, nil
+    local now, since_sample, samples, count_retrying, wait = Context.now(), queue, {}, nil, nil
     local expired_at, dropped_at, forwarded_at, max_backlog, packed_options, cursor,
           batched, unrecorded_at, deleted, scheduled, first_place
         = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'dt', 'mx', 'op', 'cur', 'nb', 'fz',
@@ -195,7 +196,8 @@ function Facts.read(plan, queue, subscription)
     queue.push = subscription and push_facts(plan.root, subscription)
 
     if not plan.sub and queue.backlog + queue.failed_attempts > 0 then
-        since_sample, samples = History.latest(plan, queue, queue.now - WINDOW, queue.now)
+        since_sample, samples, count_retrying
+            = History.latest(plan, queue, queue.now - WINDOW, queue.now)
     end
 
     queue.attempts = latest_attempts(plan, queue, since_sample, samples)
@@ -211,11 +213,21 @@ function Facts.read(plan, queue, subscription)
 
     queue.key_wait = deleted and is_slow and not plan.fifo and Waiting.longest_of_keys(plan) or 0
 
+    -- A long attempt must not end the alert that its wait has raised.
+    queue.may_run_retry = count_retrying and queue.in_flight > queue.retrying
+                          and queue.oldest_age >= LONG_RETRY * 60
+                          and count_retrying(queue.now - math.min(queue.oldest_age, LONG_WINDOW))
+                              >= LONG_RETRY
+
     -- These take several commands, and few queues need them.
     function queue.repeated_failures(times) return Retries.count_repeated(plan, times) end
-    function queue.failing_schedule(times) return Retries.failing_schedule(plan, times) end
+    function queue.running_failures(times) return Retries.count_running(plan, times) end
     function queue.lacks_handler() return Retries.lack_handler(plan) end
     function queue.has_workers() return call('EXISTS', Keys.workers(plan.root, plan.q)) == 1 end
+
+    function queue.failing_schedule(times)
+        return Retries.failing_schedule(plan, times, queue.may_run_retry)
+    end
 
     function queue.has_progress()
         return count_minutes(samples, 'acknowledged') > 0 or has_progress(plan, queue)

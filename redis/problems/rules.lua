@@ -134,7 +134,9 @@ end
 local function retries_failing(queue)
     local is_lasting = queue.oldest_age >= LASTING and queue.failed_attempts > 0
 
-    if queue.push or queue.retrying < (is_lasting and 1 or FAILING_RETRIES) then
+    if queue.push
+        or queue.retrying < (is_lasting and 1 or FAILING_RETRIES) and not queue.may_run_retry
+    then
         return
     end
 
@@ -153,6 +155,8 @@ local function retries_failing(queue)
                       REPEATED_FAILURES),
                'Read its failure reason.'
     end
+
+    count = count + (queue.may_run_retry and queue.running_failures(REPEATED_FAILURES) or 0)
 
     if is_lasting and count > 0 and not queue.has_progress() then
         return format('%s failed %d times or more, and no job is succeeding.',

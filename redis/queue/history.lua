@@ -479,9 +479,22 @@ local function read_failures(key, seconds)
 end
 
 
+local function count_retrying(points, failures, since)
+    local by_step, count = points_from(FAILURE_POINT, points or '', failures.minute,
+                                       ceil(since / 60)), 0
+
+    for _, counts in pairs(by_step) do
+        count = count + min(counts[1], 1)
+    end
+
+    return count
+end
+
+
 -- Returns by how much a queue's totals have grown since its last sample, and its samples
 -- between two times (s), the newest first.  A sample has at, backlog, visible, retrying and
--- its minute's part of the totals.
+-- its minute's part of the totals.  A third result may be a function that counts the minutes
+-- since any time in which retries waited, without a further command.
 function History.latest(queue, totals, from, to)
     local fields = try('HMGET', Keys.history(queue), 's', 'r', 'm', 'f', 'fm')
     local state, samples = decode_state(fields[1], STATE), {}
@@ -516,7 +529,8 @@ function History.latest(queue, totals, from, to)
         = growth(state, new_state(queue, state.minute, totals))
 
     return { acknowledged = acknowledged, dead_lettered = dead_lettered,
-             failed_attempts = failed_attempts }, samples
+             failed_attempts = failed_attempts }, samples,
+           failures and function(since) return count_retrying(fields[5], failures, since) end
 end
 
 

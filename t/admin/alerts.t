@@ -116,9 +116,11 @@ spurt("$dir/test.json", JSON::PP->new->pretty->encode({
             expr => 'max by (queue, code, reason, severity) (max_over_time(ALERTS{alertstate="firing"}[2h]))',
             eval_time => "${MINUTES}m", exp_samples => [ map { +{ labels => $_, value => 1 } } @expected ],
         }, {
-            # Both fire without a gap until their fix, and then end.
-            expr => 'sum(count_over_time(ALERTS{alertstate="firing", queue=~"backup|renamed"}[29m30s]))',
-            eval_time => '60m', exp_samples => [ { labels => '{}', value => 2 * 30 } ],
+            # Both fire without a gap from their start until their fix, and then end.
+            expr => 'changes((max by (queue) (ALERTS{alertstate="firing", queue=~"backup|renamed"}) '
+                    . 'or 0 * max by (queue) (queues_queue_messages{queue=~"backup|renamed"}))[1h:1m])',
+            eval_time => '60m',
+            exp_samples => [ map { +{ labels => qq({queue="$_"}), value => 1 } } qw/backup renamed/ ],
         }, {
             expr => 'ALERTS{queue=~"backup|renamed"}', eval_time => '67m', exp_samples => [],
         } ],

@@ -10,13 +10,16 @@ groups:
   - name: queues-problems
     rules:
       # An error is minor only if it has been so for all of the last 5 minutes.
+      # For one failing job, the alert lasts until QueuesNeedsAttention takes over.
       - alert: QueuesFailing
         expr: >
           max by (organization, project, queue, gate, code) (
             max_over_time(queues_problem{severity="error"}[1m])
             and ignoring (minor) max_over_time(queues_problem{minor=""}[5m]))
           or ignoring (minor) max by (organization, project, queue, code, minor) (
-            max_over_time(queues_problem{severity="error", minor="true"}[1m]))
+            max_over_time(queues_problem{severity="error", minor="true"}[1m])
+            or max_over_time(queues_problem{code="jobs_failing", minor="true"}[12m])
+            and on (organization, project, queue) max_over_time(queues_problem{code="retries_failing"}[1m]))
         for: 3m
         labels:
           # A failing endpoint can be a customer's, and its messages wait.

@@ -32,10 +32,11 @@ sub commands {
 }
 
 send_to($queues{long}, 0, '_1');
+report_failure($queues{long}, 0, 'worker: no', receive_from($queues{long}, 1));
 receive_from($queues{long}, 1, 3600);
 send_to($queues{scheduled}, 3600, '_1');
 
-for (1 .. 7) {
+for (1 .. 12) {
     for my $queue (@queues{qw/busy keyed fair/}) {
         settle($queue, undef, $_) for receive_from($queue, 10);
     }

@@ -376,6 +376,25 @@ scenario 'a schedule that fails in a busy queue' => sub {
     is(codes(), 'retrying', 'it has succeeded');
 };
 
+for my $case ([ 4, 120, 1 ], [ 4, 8, 0 ], [ 3, 30, 0 ], [ 4, 30, 1, 'schedule' ], [ 4, 8, 0, 'schedule' ]) {
+    my ($failures, $wait, $expected, $schedule) = @$case;
+
+    scenario 'a long attempt of a ' . ($schedule // 'job') . " after $failures failures and $wait minutes" => sub {
+        named('schedule_check', "q$queue", 'tick', 1, 0);
+        $schedule ? offer_run(1) : add(1);
+        fail_next($_) for (0) x ($failures - 1), 60 * $wait - 30;
+        minutes($wait);
+
+        my @receipt = (receive(), token());
+
+        minutes(30);
+        succeed(1) if $schedule;
+        is(has('retries_failing'), $expected, 'keeps the problem only if it had lasted');
+        ack($queue, 1, @receipt);
+        is(codes(), '', 'until it succeeds');
+    };
+}
+
 sub burst {
     fail_jobs(6, 10);
     advance(10);
