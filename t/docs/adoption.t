@@ -212,13 +212,22 @@ END
        'its jobs went through the broker');
     is_deeply($redis->client->call(KEYS => 'shop:*'), [], "and not through BullMQ's Redis");
 
-    sh('move.mjs still reads from Redis, with a prefix', <<"END");
-node -e 'new (require("bullmq").Queue)("old", { connection: { url: process.env.REDIS_URL }, prefix: "shop" })
-  .add("a", {}).then(() => process.exit())'
-cp move.mjs shop
-NODE_PATH=$top/build/client/node_modules node shop/move.mjs old shop--old shop
+    like(sh('bullmq-move.mjs', <<"END"), qr/^delayed 2 5000$/m, 'keeps the prefix, id and options');
+set -e
+export NODE_PATH=$top/build/client/node_modules
+queue='new (require("bullmq").Queue)("mail", { connection: { url: process.env.REDIS_URL }, prefix: "shop" })'
+node -e "\$queue.add('a', {}, { delay: 1e7, priority: 2, backoff: 5000 }).then(() => process.exit())"
+cd shop
+cp $top/docs/examples/bullmq-move.mjs .
+node bullmq-move.mjs mail shop
+node -e "\$queue.getJob('1').then(async (job) => console.log(await job.getState(), job.priority, job.opts.backoff.delay))"
 END
-    is(NgxQueues::Queue->existing($server, 'o/p', 'shop--old')->counts, '1 0 0', 'and moves the job');
+    is($redis->client->call(ZCARD => 'shop:mail:delayed'), 0, 'and removes the old job');
+
+    sh('move.mjs beside the switch', "cp move.mjs shop; NODE_PATH=$top/build/client/node_modules "
+                                     . 'node shop/move.mjs shop--mail shop--mail');
+    is(NgxQueues::Queue->existing($server, 'o/p', 'shop--mail')->counts, '0 0 1',
+       'does not take the new queue for the old one');
 };
 
 $_->finish for $aws, $server;

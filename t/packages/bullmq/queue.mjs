@@ -232,8 +232,7 @@ it("an unchanged scheduler is not written, and the last call wins", async (test)
   upsert()
   queue.upsertJobScheduler("c", YEARLY)
   queue.removeJobScheduler("c")
-  await queue.close()
-  assert.equal(writes, 4)
+  assert.deepEqual(await Promise.all([keysOf(queue), queue.close().then(() => writes)]), [["a", "b"], 4])
   await Promise.all([...upsert(), queue.removeJobScheduler("c")])
   assert.deepEqual([writes, (await stored.request("GET")).schedules.map(({ name, overlap }) => `${name} ${overlap}`)], [4, ["a skip", "b skip"]])
 })
@@ -261,6 +260,16 @@ it("a scheduler's wait for another process is limited", async (test) => {
   await stored.request("POST", "/workers", { workerId: "other", name: "job scheduler update" })
   const queue = await proxied(open, /^GET .*workers$/, (request, forward) => forward().finally(() => advance(45)))
   await assert.rejects(queue.upsertJobScheduler("a", YEARLY), /was not changed/)
+  assert.equal(warnings(new RegExp(`${queue.name}: waiting for another process`)), 1)
+})
+
+it("of two concurrent calls of retry(), one runs the job", async (test) => {
+  const context = setUp(test)
+  const job = await addFailed(context, { jobId: "one" })
+  const runFirst = () => Promise.all([event(context.work(() => {}), "completed"), job.retry()])
+  const [late] = await (await proxied(context.open, SEND, (request, forward) => runFirst().then(forward))).getFailed()
+  await assert.rejects(late.retry(), /has not failed/)
+  assert.equal((await context.stored.request("GET")).totals.sent, 2)
 })
 
 it("retry() keeps a failed job whose id is in use", async (test) => {

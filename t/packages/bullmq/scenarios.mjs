@@ -171,11 +171,11 @@ const SCENARIOS = [{
   async run(context) {
     const { queue } = context
     await runOne(context, "failed", { jobId: "one" })
-    const [job] = await queue.getFailed()
+    const [[job], [copy]] = [await queue.getFailed(), await queue.getFailed()]
     await queue.add("a", 2, { priority: 1 })
     await job.retry()
     await queue.add("a", 3, { jobId: "one" })
-    return [await job.getState(), await queue.getJobState("one"), await queue.getFailedCount(), await runOrder(context, 2)]
+    return [await copy.getState(), await queue.getJobState("one"), await queue.getFailedCount(), await runOrder(context, 2)]
   },
   expected: ["waiting", "waiting", 0, [1, 2]],
 }, {

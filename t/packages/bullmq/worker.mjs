@@ -67,6 +67,21 @@ describe("concurrently", { concurrency: true }, () => {
     })
   }
 
+  it("a paused worker keeps its process alive until close()", async (test) => {
+    const { stdout } = await promisify(execFile)(process.execPath, ["-e", `
+      const worker = new (require("ngx-queues/bullmq").Worker)("${setUp(test).name}", () => {})
+      worker.pause().then(() => setTimeout(() => worker.close().then(() => console.log("closed")), 1000).unref())`])
+    assert.equal(stdout, "closed\n")
+  })
+
+  it("a read does not wait for a send to a full queue", async (test) => {
+    const { queue, open } = setUp(test, { maxBacklog: 1 })
+    await queue.add("a")
+    const added = queue.add("a")
+    assert.equal(await queue.count(), 1)
+    await Promise.all([open().drain(), added])
+  })
+
   it("without a listener of completed, receives carry the acks", async (test) => {
     const { queue, work, stored } = setUp(test)
     let acks = 0

@@ -72,12 +72,12 @@ class Job {
 
   /** @returns {Promise<string>} */
   async getState() {
-    return (await this.#store.get(this.#messageId))?.type ?? "unknown"
+    return (await this.#lookUp())?.type ?? "unknown"
   }
 
   async remove() {
     if (this.#messageId.startsWith("repeat:")) throw new Error(`job ${this.id} belongs to a job scheduler; call removeJobScheduler()`)
-    if (!await this.#store.remove(() => this.#store.get(this.#messageId))) throw new Error(`job ${this.id} is running, and cannot be removed`)
+    if (!await this.#store.remove(() => this.#lookUp())) throw new Error(`job ${this.id} is running, and cannot be removed`)
   }
 
   async retry(state = "failed") {
@@ -89,6 +89,11 @@ class Job {
       this.#messageId = messageId
     })
     Object.assign(this, { failedReason: null, finishedOn: null, processedOn: null })
+  }
+
+  /** A retry() or a later add() gives a jobId another message. */
+  async #lookUp() {
+    return await this.#store.get(this.#messageId) ?? this.#store.find(this.opts.jobId)
   }
 }
 

@@ -67,7 +67,7 @@ class Queue extends Base {
   }
 
   close() {
-    return this.closing = Promise.allSettled([this.#store.earlierCalls(), ...this.#scheduling]).then(() => {})
+    return this.closing = Promise.allSettled([this.#store.inOrder(async () => {}), ...this.#scheduling]).then(() => {})
   }
 
   disconnect() {
@@ -178,12 +178,13 @@ class Queue extends Base {
   }
 
   async getJobSchedulers(start = 0, end = -1, ascending = false) {
+    await Promise.allSettled(this.#scheduling)
     return range(await listSchedulers(this.#store), start, end, ascending)
   }
 
   /** @param {string} id */
   async getJobScheduler(id) {
-    return (await listSchedulers(this.#store)).find(({ key }) => key === id)
+    return (await this.getJobSchedulers()).find(({ key }) => key === id)
   }
 
   /** Checks the job, and copies its data, which the caller may change before it is sent. @param {NewJob} job */

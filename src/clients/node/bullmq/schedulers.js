@@ -8,7 +8,7 @@ const { setTimeout: sleep } = require("node:timers/promises")
 const { isDeepStrictEqual } = require("node:util")
 const { Job } = require("./job")
 const { validName } = require("./options")
-const { rejectOptions, unsupported } = require("./unsupported")
+const { rejectOptions, unsupported, warnOnce } = require("./unsupported")
 
 /** @import { RemoteQueue } from "../lib/remote-queue" */
 /** @import { Store } from "./store" */
@@ -19,6 +19,7 @@ const { rejectOptions, unsupported } = require("./unsupported")
 const EDITOR = { workerId: randomUUID(), name: "job scheduler update" }
 // The check-in of a process that has died lasts for a minute.
 const MAX_WAIT_MS = 90_000
+const QUIET_WAIT_MS = 10_000
 const FIELDS = ["cron", "everySeconds", "timeZone", "body", "attributes", "priority", "overlap"]
 
 /** @param {Schedule} [one] @param {Schedule} [other] */
@@ -60,10 +61,13 @@ async function setSchedule(store, id, entry) {
   if (remote.settings.schedules !== undefined) throw new TypeError(`queue ${remote.name} has schedules in its settings, which replace its job schedulers`)
   const name = validName(id, 64)
   return store.inOrder(async () => {
-    const deadline = performance.now() + MAX_WAIT_MS
-    for (let backoffMs = 20; performance.now() < deadline; backoffMs = Math.min(2 * backoffMs, 2000)) {
+    const startedAt = performance.now()
+    for (let backoffMs = 20; performance.now() - startedAt < MAX_WAIT_MS; backoffMs = Math.min(2 * backoffMs, 2000)) {
       const stored = (await store.retry(() => readSchedules(remote))).find((schedule) => schedule.name === name)
       if (isSame(stored, entry) || await store.retry(() => tryToWrite(remote, name, entry))) return stored !== undefined
+      if (performance.now() - startedAt > QUIET_WAIT_MS) {
+        warnOnce(`queue ${remote.name}: waiting for another process to change its job schedulers; if it has ended, this takes up to a minute`)
+      }
       await sleep(backoffMs * Math.random())
     }
     throw new Error(`queue ${remote.name}: the job scheduler ${name} was not changed, because other processes keep changing theirs`)

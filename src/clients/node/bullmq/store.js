@@ -4,6 +4,7 @@
 
 const { randomUUID } = require("node:crypto")
 const { performance } = require("node:perf_hooks")
+const { setTimeout: sleep } = require("node:timers/promises")
 const { failedWith, isUncertain, withCallerStack } = require("../lib/errors")
 const { MAX_BATCH, MAX_BATCH_BYTES, MAX_LARGE_BATCH } = require("../lib/limits")
 const { encodeKey } = require("../lib/message")
@@ -18,6 +19,8 @@ const { warnOnce } = require("./unsupported")
 /** @typedef {Record<string, any>} Message From a peek or a get. Its `type` is BullMQ's state, and `deadId` the dead-letter queue that has it. */
 
 const OFFLINE_RETRY_MS = 60_000
+// A send to a full queue must not hold up the counts that explain it.
+const READ_WAIT_MS = 5000
 const MAX_SCANNED = 10_000
 /** @type {Record<string, string | undefined>} */
 const TYPES = { visible: "waiting", running: "active", inFlight: "active", delayed: "delayed", retrying: "delayed", acknowledged: "completed" }
@@ -64,7 +67,7 @@ class Store {
   }
 
   earlierCalls() {
-    return this.inOrder(async () => {})
+    return Promise.race([this.inOrder(async () => {}), sleep(READ_WAIT_MS, null, { ref: false })])
   }
 
   /** @template T @param {() => Promise<T>} attempt */
@@ -73,10 +76,12 @@ class Store {
     return withCallerStack(() => this.remote.connection.limiter.run(attempt, { calledAt: performance.now(), retryMs }, this.remote.url))
   }
 
-  /** @param {string} method @param {string} path @param {{ body?: object, deadId?: string }} options */
-  request(method, path = "", { body, deadId } = {}) {
+  /** @param {string} method @param {string} path @param {{ body?: object, deadId?: string, headers?: Record<string, string> }} options */
+  request(method, path = "", { body, deadId, headers } = {}) {
     const { connection } = this.remote
-    return this.retry(() => deadId ? connection.request(method, `${connection.queuesPath}/${deadId}${path}`, body) : this.remote.requestOrCreate(method, path, body))
+    return this.retry(() => deadId
+      ? connection.request(method, `${connection.queuesPath}/${deadId}${path}`, body)
+      : this.remote.requestOrCreate(method, path, body, { headers }))
   }
 
   /** Makes one attempt. The key need not have queues.get. */
@@ -147,7 +152,8 @@ class Store {
     // A redrive would not restore the key.
     const attributes = Object.fromEntries(Object.entries(stored).filter(([name]) => !name.startsWith("ezgh.")))
     const priority = Number(stored["ezgh.priority"] ?? 0)
-    const [sent] = await this.#sender.post(() => JSON.stringify({ body, attributes, priority, key, ifExists: "keepUnfinished" }), {})
+    const headers = { "Idempotency-Key": `retry ${messageId}` } // another process may retry the same job
+    const { messages: [sent] } = await this.request("POST", "/messages", { body: { body, attributes, priority, key, ifExists: "keepUnfinished" }, headers })
     if (sent.duplicate) return undefined
     await this.delete([{ messageId, deadId }])
     return sent.messageId

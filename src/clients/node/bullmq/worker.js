@@ -1,6 +1,7 @@
 "use strict"
 
 const { randomUUID } = require("node:crypto")
+const { clearInterval, setInterval } = require("node:timers")
 const { setTimeout: sleep } = require("node:timers/promises")
 const { PermanentError, failedWith } = require("../lib/errors")
 const { readHandlers } = require("../lib/handlers")
@@ -37,7 +38,8 @@ class Worker extends Base {
   #slots = { limit: 1, used: 0, wake: () => this.#loops.forEach((_, loop) => loop.wake()) }
   /** @type {AbortController | undefined} Ends the current run(). */
   #running
-  #isPaused = false
+  /** @type {NodeJS.Timeout | undefined} Keeps the process of a paused worker alive. */
+  #pause
   /** @type {Set<Promise<unknown>>} The outcomes whose events are pending. */
   #reporting = new Set()
 
@@ -81,13 +83,13 @@ class Worker extends Base {
   }
 
   isPaused() {
-    return this.#isPaused
+    return this.#pause !== undefined
   }
 
   /** No supervisor notices a worker that has ended inside a web server, so only close() and pause() end it. */
   async run() {
     if (this.#running) throw new Error("Worker is already running.")
-    if (this.closing || this.#isPaused) return
+    if (this.closing || this.#pause) return
     const { signal } = this.#running = new AbortController()
     while (!signal.aborted) {
       await new Promise((resolve, reject) => {
@@ -104,20 +106,22 @@ class Worker extends Base {
   }
 
   async pause(skipsRunningJobs = false) {
-    if (this.#isPaused) return
-    this.#isPaused = true
+    if (this.#pause || this.closing) return
+    this.#pause = setInterval(() => {}, 60_000)
     await this.#stop(skipsRunningJobs)
     this.#notify("paused")
   }
 
   async resume() {
     if (this.#running) return
-    this.#isPaused = false
+    clearInterval(this.#pause)
+    this.#pause = undefined
     this.run()
     this.#notify("resumed")
   }
 
   async close(skipsRunningJobs = false) {
+    clearInterval(this.#pause)
     const stopped = this.#stop(skipsRunningJobs)
     if (this.closing) return skipsRunningJobs ? undefined : this.closing
     this.closing = stopped.then(() => void this.#notify("closed"))

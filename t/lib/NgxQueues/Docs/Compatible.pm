@@ -10,7 +10,7 @@ my @elsewhere = (
     ['docs/operate/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
     (map { ['docs/compatible/sqs.md', $_, qr/./, 't/docs/guides_sqs.t'] } qw/sh python yaml/),
     (map { ['docs/jobs/frameworks.md', $_, qr/./, 't/docs/guides_frameworks.t'] } qw/php ruby yaml/),
-    (map { ['docs/jobs/migrate.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python ruby js ts/),
+    (map { ['docs/jobs/migrate.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python ruby js/),
     (map { ['docs/jobs/testing.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python/),
     ['docs/compatible/queen-differences.md', 'json', qr/"leaseId"|"noop"|"type"|"lease_expires_at"/,
      't/docs/shapes.t'],
