@@ -8,11 +8,12 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Packages '@SCENARIO_FILES';
-use NgxQueues::Release qw/release_at_least release_module run_file/;
+use NgxQueues::Release qw/release_at_least release_module release_version run_file/;
 
 plan skip_all => 'the release has no packages' if !release_at_least('0.6.0');
 
 local $ENV{NGX_QUEUES_MODULE} = release_module();
+local $ENV{SERVER_RELEASE} = release_version();
 
 # The release rejects these reports, and the scenarios see their repetition without the new field.
 
