@@ -9,7 +9,7 @@ local Failing, Subscription = require('push.failing'), require('push.subscriptio
 local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
 local Policy, Waiting = require('push.policy'), require('problems.waiting')
 local LastRun, Retries = require('schedules.last_run'), require('problems.retries')
-local Places = require('keyed.places')
+local Places, Report = require('keyed.places'), require('lib.report')
 local call, try, floor = redis.call, redis.pcall, math.floor
 
 local WINDOW = 300              -- seconds of history that describe the present
@@ -137,7 +137,6 @@ local function add_activity(queue, since_sample, samples)
     queue.ended_attempts = since_sample.acknowledged + since_sample.failed_attempts
     queue.stayed_visible = samples[2] and samples[1].visible > 0 and samples[2].visible > 0
     queue.has_just_failed = since_sample.failed_attempts > 0
-    queue.failing_minutes = count_minutes(samples, 'failed_attempts')
     queue.retrying_minutes = count_minutes(samples, 'retrying')
 
     for _, sample in ipairs(samples) do
@@ -146,9 +145,20 @@ local function add_activity(queue, since_sample, samples)
 end
 
 
+-- A damaged record must not hide the queue's other problems.
+local function ask(question, ...)
+    return (select(2, Report.attempt(question, ...)))
+end
+
+
+local function long_window_start(queue)
+    return queue.now - math.min(queue.oldest_age, LONG_WINDOW)
+end
+
+
 -- Whether a job may have succeeded since the oldest one was sent, within LONG_WINDOW.
 local function has_progress(plan, queue)
-    local since = queue.now - math.min(queue.oldest_age, LONG_WINDOW)
+    local since = long_window_start(queue)
     local since_sample, samples = History.latest(plan, queue, since - WINDOW, queue.now)
 
     Context.spend(#samples * SAMPLE_COST)
@@ -172,7 +182,7 @@ end
 -- subscription is the record of its push subscription, if it has one.  Times are in
 -- seconds.
 function Facts.read(plan, queue, subscription)
-    local now, since_sample, samples, count_retrying, wait = Context.now(), queue, {}, nil, nil
+    local now, since_sample, samples, minutes_since, wait = Context.now(), queue, {}, nil, nil
     local expired_at, dropped_at, forwarded_at, max_backlog, packed_options, cursor,
           batched, unrecorded_at, deleted, scheduled, first_place
         = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'dt', 'mx', 'op', 'cur', 'nb', 'fz',
@@ -196,7 +206,7 @@ function Facts.read(plan, queue, subscription)
     queue.push = subscription and push_facts(plan.root, subscription)
 
     if not plan.sub and queue.backlog + queue.failed_attempts > 0 then
-        since_sample, samples, count_retrying
+        since_sample, samples, minutes_since
             = History.latest(plan, queue, queue.now - WINDOW, queue.now)
     end
 
@@ -214,19 +224,22 @@ function Facts.read(plan, queue, subscription)
     queue.key_wait = deleted and is_slow and not plan.fifo and Waiting.longest_of_keys(plan) or 0
 
     -- A long attempt must not end the alert that its wait has raised.
-    queue.may_run_retry = count_retrying and queue.in_flight > queue.retrying
+    queue.may_run_retry = minutes_since and queue.in_flight > queue.retrying
                           and queue.oldest_age >= LONG_RETRY * 60
-                          and count_retrying(queue.now - math.min(queue.oldest_age, LONG_WINDOW))
-                              >= LONG_RETRY
+                          and minutes_since(long_window_start(queue)).retrying >= LONG_RETRY
+
+    function queue.failing_minutes(seconds)
+        return minutes_since and minutes_since(queue.now - seconds).failing or 0
+    end
 
     -- These take several commands, and few queues need them.
-    function queue.repeated_failures(times) return Retries.count_repeated(plan, times) end
-    function queue.running_failures(times) return Retries.count_running(plan, times) end
-    function queue.lacks_handler() return Retries.lack_handler(plan) end
+    function queue.repeated_failures(times) return ask(Retries.count_repeated, plan, times) or 0 end
+    function queue.running_failures(times) return ask(Retries.count_running, plan, times) or 0 end
+    function queue.lacks_handler(age) return ask(Retries.lack_handler, plan, age) end
     function queue.has_workers() return call('EXISTS', Keys.workers(plan.root, plan.q)) == 1 end
 
     function queue.failing_schedule(times)
-        return Retries.failing_schedule(plan, times, queue.may_run_retry)
+        return ask(Retries.failing_schedule, plan, times, queue.may_run_retry)
     end
 
     function queue.has_progress()

@@ -101,14 +101,20 @@ function Retries.failing_schedule(queue, times, includes_running)
 end
 
 
--- Whether a worker had no handler for one of the retries that are due next.  The packages
--- postpone such a job for an hour, and then fail it with the same reason.
-function Retries.lack_handler(queue)
-    local ids = try('ZRANGE', Waits.key(queue), '(' .. Lib.text(Context.now()), '+inf',
-                    'BYSCORE', 'LIMIT', '0', SAMPLE)
+-- Whether a worker had no handler for a retry that is at least age seconds old.  The packages
+-- postpone such a job for an hour, so it is due next.  They then fail it with the same
+-- reason, so it is due last.  The id of a FIFO message does not show its age.
+function Retries.lack_handler(queue, age)
+    local key, now = Waits.key(queue), Context.now()
+    local ids = try('ZRANGE', key, '(' .. Lib.text(now), '+inf', 'BYSCORE', 'LIMIT', '0', SAMPLE)
+
+    if ids[SAMPLE] then
+        Lib.extend(ids, try('ZRANGE', key, -SAMPLE, -1))
+    end
 
     for _, retry in ipairs(read_retries(queue, ids)) do
         if (retry.is_postponed or TokenField.has_own_failure(retry))
+            and (queue.fifo or now - Lib.sent(retry.id) >= age * 1000)
             and Reason.is_missing_handler(retry.failure)
         then
             return true

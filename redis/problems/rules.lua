@@ -28,11 +28,13 @@ local RECENT_EXIT = 600             -- of a Pub/Sub message after too many attem
 local BRIEF_FAILURE = 3
 local BLOCKED_SCHEDULE = 3600       -- a long job on a short schedule is a way to run always
 local RECENT_LOST_RESULT = 3600
+local RECURRING = 900
 local LASTING = 300                 -- longer than a rollout or a few quick retries
 
 local GROWING_MESSAGES = 5
 local FAILING_RETRIES, REPEATED_FAILURES = 5, 4
-local BURST_MINUTES, MOST_MINUTES = 2, 4        -- of the last five
+local BURST_MINUTES = 2             -- with failures, within RECURRING
+local MOST_MINUTES = 4              -- of the last five
 local PROVEN_DELIVERIES = 10
 local UNITS = { { 86400, 'day' }, { 3600, 'hour' }, { 60, 'minute' } }
 
@@ -102,7 +104,7 @@ local function has_recovered(queue)
     local attempts = queue.attempts
 
     return queue.backlog == 0 and attempts.dead_lettered == 0 and attempts.total > attempts.failed
-           and not queue.has_just_failed and queue.failing_minutes <= BURST_MINUTES
+           and not queue.has_just_failed and queue.failing_minutes(RECURRING) <= BURST_MINUTES
 end
 
 
@@ -148,12 +150,13 @@ local function retries_failing(queue)
                'Read their failure reasons.'
     end
 
+    local while_running = queue.retrying == 0 and 'It is running again, so watch its worker.'
     local schedule = is_lasting and queue.failing_schedule(REPEATED_FAILURES)
 
     if schedule then
         return format('The last run of the schedule "%s" has failed %d times or more.', schedule,
                       REPEATED_FAILURES),
-               'Read its failure reason.'
+               while_running or 'Read its failure reason.'
     end
 
     count = count + (queue.may_run_retry and queue.running_failures(REPEATED_FAILURES) or 0)
@@ -161,20 +164,21 @@ local function retries_failing(queue)
     if is_lasting and count > 0 and not queue.has_progress() then
         return format('%s failed %d times or more, and no job is succeeding.',
                       plural(count, 'job'), REPEATED_FAILURES),
-               'Read the failure reasons.'
+               while_running or 'Read the failure reasons.'
     end
 end
 
 
 -- The message omits the job's name, because queues.get does not allow reading messages.
 local function no_handler(queue)
-    local is_lasting = queue.oldest_age >= LASTING
-                       or queue.can_age_restart and queue.retrying_minutes >= MOST_MINUTES
+    local age = queue.can_age_restart and queue.retrying_minutes >= MOST_MINUTES and 0 or LASTING
 
-    if queue.retrying > 0 and is_lasting and not queue.push and queue.lacks_handler() then
+    if queue.retrying > 0 and queue.oldest_age >= age and not queue.push
+        and queue.lacks_handler(age)
+    then
         return 'Workers receive jobs for which they have no handler.',
-               "Find the job's name in the failure reasons. Deploy its handler, or correct the "
-               .. 'sender and delete those jobs.'
+               "Find the job's name in the failure reasons. Deploy its handler and run the "
+               .. 'retries now, or correct the sender and delete those jobs.'
     end
 end
 

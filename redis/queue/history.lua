@@ -479,22 +479,22 @@ local function read_failures(key, seconds)
 end
 
 
-local function count_retrying(points, failures, since)
-    local by_step, count = points_from(FAILURE_POINT, points or '', failures.minute,
-                                       ceil(since / 60)), 0
+local function count_minutes(points, failures, since)
+    local by_step = points_from(FAILURE_POINT, points or '', failures.minute, ceil(since / 60))
+    local retrying, failing = 0, 0
 
     for _, counts in pairs(by_step) do
-        count = count + min(counts[1], 1)
+        retrying, failing = retrying + min(counts[1], 1), failing + min(counts[2], 1)
     end
 
-    return count
+    return { retrying = retrying, failing = failing }
 end
 
 
 -- Returns by how much a queue's totals have grown since its last sample, and its samples
 -- between two times (s), the newest first.  A sample has at, backlog, visible, retrying and
 -- its minute's part of the totals.  A third result may be a function that counts the minutes
--- since any time in which retries waited, without a further command.
+-- since any time with waiting retries and with failures, without a further command.
 function History.latest(queue, totals, from, to)
     local fields = try('HMGET', Keys.history(queue), 's', 'r', 'm', 'f', 'fm')
     local state, samples = decode_state(fields[1], STATE), {}
@@ -530,7 +530,7 @@ function History.latest(queue, totals, from, to)
 
     return { acknowledged = acknowledged, dead_lettered = dead_lettered,
              failed_attempts = failed_attempts }, samples,
-           failures and function(since) return count_retrying(fields[5], failures, since) end
+           failures and function(since) return count_minutes(fields[5], failures, since) end
 end
 
 

@@ -418,6 +418,23 @@ scenario 'a burst of failures whose jobs then succeed' => sub {
     is(codes(), 'jobs_failing', 'in three, as with a broken host');
 };
 
+scenario 'a burst every five minutes' => sub {
+    for my $expected ('', '', 'jobs_failing') {
+        burst();
+        minutes(4);
+        is(codes(), $expected, 'lasts from the third on');
+        minutes(1);
+    }
+};
+
+scenario 'a damaged record of a retry' => sub {
+    add(1);
+    fail_four_times();
+    minutes(6);
+    $r->call(SET => $_, 'junk') for @{ $r->call(KEYS => "*:d:$queue:*") };
+    ok(has('jobs_failing'), 'hides no other problem');
+}, 'standard';
+
 my $NO_HANDLER = 'worker: secret: Error: this worker has no handler for "secret"';
 
 scenario 'a missing handler' => sub {
@@ -442,6 +459,17 @@ scenario 'a missing handler' => sub {
     counts($queue);
     ok(has('retrying') && !has('no_handler'), 'its next attempt has timed out');
 };
+
+scenario 'a missing handler beside older postponed jobs' => sub {
+    add(25);
+    report_next(3600, '-') for 1 .. 25;
+    advance(600);
+    add(1);
+    report_next(7200, $NO_HANDLER);
+    ok(!has('no_handler'), "the job's own age counts");
+    advance(300);
+    ok(has('no_handler'), 'also if it is due last');
+}, 'standard';
 
 for my $cause (qw/replaced scheduled/) {
     scenario "a missing handler of a $cause job, whose age restarts" => sub {
