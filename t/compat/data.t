@@ -1229,6 +1229,11 @@ sub run_scenarios {
                 for grep { $_->{finishedAt} } $view, $path =~ /state=finished/ ? @{ $view->{messages} } : ();
         }
 
+        # A problem's message can have an age too.
+
+        $_->{message} =~ s/\d+ (?:second|minute|hour|day)s?/DURATION/g
+            for map { ref eq 'HASH' ? @{ $_->{problems} // [] } : () } @pair;
+
         is_compatible(@pair, qr/AgeSeconds$|timeLag|^rank$/i, "$round: GET $path");
     }
 
