@@ -28,7 +28,7 @@ local RECENT_EXIT = 600             -- of a Pub/Sub message after too many attem
 local BRIEF_FAILURE = 3
 local BLOCKED_SCHEDULE = 3600       -- a long job on a short schedule is a way to run always
 local RECENT_LOST_RESULT = 3600
-local RECURRING = 900
+local RECURRING = 900               -- batches can fail several minutes apart
 local LASTING = 300                 -- longer than a rollout or a few quick retries
 
 local GROWING_MESSAGES = 5

@@ -36,7 +36,9 @@ local History = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Estimate, Keys = require('queue.estimate'), require('queue.keys')
 local Totals, Records = require('queue.totals'), require('queue.records')
-local Waits = require('retries.waits')
+local Varints, Waits = require('lib.varints'), require('retries.waits')
+local encode, encode_state = Varints.encode, Varints.encode_state
+local decode, decode_state = Varints.decode, Varints.decode_state
 local call, try = redis.call, redis.pcall
 local byte, char, find, sub = string.byte, string.char, string.find, string.sub
 local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
@@ -64,75 +66,6 @@ local STATE = { 'minute', 'changed', 'generation', 'sent', 'acknowledged',
                 'hour_sent', 'hour_acknowledged', 'hour_dead_lettered' }
 local FAILURE_STATE = { 'minute', 'generation', 'failed_attempts', 'retrying',
                         'hour_failed_attempts' }
-
-
-local function encode(numbers)
-    local bytes, size = Lib.new_list(48), 0
-
-    for index = 1, #numbers do
-        local number = numbers[index]
-
-        while number >= 128 do
-            local low = number % 128
-
-            size = size + 1
-            bytes[size], number = low + 128, (number - low) / 128
-        end
-
-        size = size + 1
-        bytes[size] = number
-    end
-
-    return char(unpack(bytes, 1, size))
-end
-
-
-local function decode(text, first, last)
-    local bytes, numbers = { byte(text, first, last) }, Lib.new_list(16)
-    local count, number, scale = 0, 0, 1
-
-    for index = 1, #bytes do
-        local value = bytes[index]
-
-        if value >= 128 then
-            number, scale = number + (value - 128) * scale, scale * 128
-        else
-            count = count + 1
-            numbers[count], number, scale = number + value * scale, 0, 1
-        end
-    end
-
-    return numbers
-end
-
-
--- Returns nothing if the field is missing or damaged.
-local function decode_state(text, names)
-    local numbers = text and #text <= 8 * #names and decode(text, 1, -1)
-
-    if not numbers or #numbers ~= #names then
-        return
-    end
-
-    local state = {}
-
-    for index = 1, #names do
-        state[names[index]] = numbers[index]
-    end
-
-    return state
-end
-
-
-local function encode_state(state, names)
-    local numbers = Lib.new_list(#names)
-
-    for index = 1, #names do
-        numbers[index] = state[names[index]]
-    end
-
-    return encode(numbers)
-end
 
 
 local function hour_of(minute) return ceil(minute / 60) end
