@@ -1,6 +1,7 @@
 
 #include "ngx_queues_store_disk.h"
 
+#include <openssl/crypto.h>
 #include <sys/statvfs.h>
 
 
@@ -221,6 +222,26 @@ ngx_queues_files_set_owner(ngx_cycle_t *cycle, const char *path,
 }
 
 
+#if (NGX_THREADS)
+
+static void
+ngx_queues_files_thread_handler(void *data, ngx_log_t *log)
+{
+    ngx_queues_files_thread_t  *thread = data;
+
+    thread->work(thread->task.event.data, log);
+
+    /*
+     * nginx does not join its threads, so OpenSSL would free an ending thread's
+     * state while the worker's exit() frees it too.
+     */
+
+    OPENSSL_thread_stop();
+}
+
+#endif
+
+
 ngx_int_t
 ngx_queues_files_run_thread(void *pool, ngx_queues_files_thread_t *thread,
     void (*work)(void *data, ngx_log_t *log), ngx_event_handler_pt done,
@@ -232,8 +253,9 @@ ngx_queues_files_run_thread(void *pool, ngx_queues_files_thread_t *thread,
 
 #if (NGX_THREADS)
 
-    thread->task.ctx = data;
-    thread->task.handler = work;
+    thread->work = work;
+    thread->task.ctx = thread;
+    thread->task.handler = ngx_queues_files_thread_handler;
     thread->task.event.handler = done;
     thread->task.event.data = data;
     thread->task.event.log = ngx_cycle->log;

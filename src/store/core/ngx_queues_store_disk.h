@@ -31,6 +31,7 @@ typedef struct {
 typedef struct {
 #if (NGX_THREADS)
     ngx_thread_task_t   task;
+    void              (*work)(void *data, ngx_log_t *log);
 #else
     ngx_uint_t          unused;
 #endif
