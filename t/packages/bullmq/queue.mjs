@@ -35,14 +35,14 @@ it("one request at a time takes the waiting calls, but only ten with a key, dela
 
 it("requests with keys are a millisecond apart, which keeps their order", async (test) => {
   const { queue } = setUp(test)
-  const moments = []
-  const record = () => moments.push(performance.now())
+  const timestamps = []
+  const record = () => timestamps.push(performance.now())
   const channels = ["http.client.request.start", "http.client.response.finish"]
   await queue.waitUntilReady()
   for (const channel of channels) subscribe(channel, record)
   await Promise.all(times(500, (index) => queue.add("a", index, { jobId: `job-${index}` })))
   for (const channel of channels) unsubscribe(channel, record)
-  assert.ok(Math.min(...times(49, (index) => moments[2 * index + 2] - moments[2 * index + 1])) >= 1)
+  assert.ok(Math.min(...times(49, (index) => timestamps[2 * index + 2] - timestamps[2 * index + 1])) >= 1)
   assert.deepEqual(dataOf(await queue.getWaiting()), times(500, (index) => index))
   assert.equal(warnings(new RegExp(`${queue.name}: .* jobId can run again`)), 1)
 })

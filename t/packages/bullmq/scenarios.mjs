@@ -60,8 +60,8 @@ const SCENARIOS = [{
   async run(context) {
     const startedAt = Date.now()
     const job = await runOne(context, "completed", { jobId: "zoë", attempts: 2, backoff: 5, delay: 1, removeOnComplete: 9, own: [1] })
-    const moments = [startedAt - 50, job.timestamp, job.processedOn, job.finishedOn, Date.now()]
-    assert.deepEqual(moments, moments.toSorted())
+    const timestamps = [startedAt - 50, job.timestamp, job.processedOn, job.finishedOn, Date.now()]
+    assert.deepEqual(timestamps, timestamps.toSorted())
     assert.deepEqual([job.queueName, job.queueQualifiedName], [context.name, context.queue.qualifiedName])
     assert.ok(job instanceof context.library.Job)
     return { ...pick(job.toJSON(), "id name data opts delay priority progress returnvalue stacktrace"), prefix: job.prefix }
