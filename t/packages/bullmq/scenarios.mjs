@@ -98,6 +98,10 @@ const SCENARIOS = [{
   },
   expected: [120, times(120, (index) => ({ index }))],
 })), {
+  title: "the DOMException of a timeout is the job's failure",
+  run: async (context) => (await runOne(context, "failed", {}, () => Promise.reject(new DOMException("late", "TimeoutError")))).failedReason,
+  expected: "late",
+}, {
   title: "UnrecoverableError and its subclasses end the attempts",
   async run({ queue, work }) {
     const errors = [new original.UnrecoverableError("gone"), new class Declined extends original.UnrecoverableError {}("declined")]

@@ -244,9 +244,11 @@ class Worker extends Base {
   }
 }
 
-/** A subclass of BullMQ's class has its own name. @param {any} error @returns {boolean} */
-const isUnrecoverable = (error) =>
-  Boolean(error) && ([error.name, error.constructor?.name].includes("UnrecoverableError") || isUnrecoverable(Object.getPrototypeOf(error)))
+/** A subclass of BullMQ's class has its own name. @param {any} error */
+function isUnrecoverable(error) {
+  for (let type = error?.constructor; type; type = Object.getPrototypeOf(type)) if (type.name === "UnrecoverableError") return true
+  return error?.name === "UnrecoverableError"
+}
 
 rejectMembers(Worker, { sync: "RateLimitError" })
 rejectMembers(Worker.prototype, {
