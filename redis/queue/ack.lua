@@ -65,9 +65,23 @@ local function ack_queue(receipts, now, results, queue, fields, cutoff)
 end
 
 
--- One request, with the arguments and the reply of ack.  The optional record replaces
--- Finished.record().
-function Ack.ack(root, args, now, record)
+-- Acknowledges one message of a queue that Ack.open() has returned.  Returns its result, and
+-- whether queue and fields are outdated.  The optional record replaces Finished.record().
+function Ack.ack_one(queue, fields, cutoff, token, id, record)
+    if fields[4] == '0' and not queue.fifo then
+        return AckStandard.ack_single(queue, token, id, cutoff, record)
+    end
+
+    local receipts, results = { { token = token, text = id, n = 1, at = 0 }, record = record },
+                              { '0' }
+    local is_outdated = ack_queue(receipts, Context.now(), results, queue, fields, cutoff)
+
+    return results[1], is_outdated
+end
+
+
+-- One request, with the arguments and the reply of ack.
+function Ack.ack(root, args, now)
     local queues, receipts_of, results = { nil }, {}, new_list(3 * #args)
 
     for index = 1, #args, 4 do
@@ -89,10 +103,6 @@ function Ack.ack(root, args, now, record)
     now = now or Context.now()
 
     for _, receipts in ipairs(queues) do
-        if record then
-            receipts.record = record
-        end
-
         ack_queue(receipts, now, results,
                   Receipt.open(root, receipts.q, receipts.gen, now))
     end
@@ -137,12 +147,12 @@ local function ack_batches(queue, fields, requests)
 end
 
 
--- Receipt.open() for a request, without a read if queue and fields are known.
-local function open(root, request, now, queue, fields)
+-- Receipt.open(), without a read if queue and fields are known.
+function Ack.open(root, queue_id, generation, now, queue, fields)
     if not queue then
-        return Receipt.open(root, request[1], request[2], now)
+        return Receipt.open(root, queue_id, generation, now)
 
-    elseif queue.gen == request[2] then
+    elseif queue.gen == generation then
         return queue, fields, now >= fields[3] + 0 and now - queue.ret or nil
     end
 end
@@ -159,13 +169,13 @@ local function ack_together(root, requests, first, known_queue, known_fields)
     end
 
     local generation, now = request[2], Context.now()
-    local queue, fields, cutoff = open(root, request, now, known_queue,
-                                       known_fields)
+    local queue, fields, cutoff = Ack.open(root, request[1], generation, now, known_queue,
+                                           known_fields)
     local has_several, is_outdated = find(request[4], ' ', 1, true), false
 
-    if first == 1 and queue and not (queue.fifo or queue.keeps_finished) then
+    if first == 1 and queue and not queue.fifo then
         if has_several then
-            if not cutoff and ack_batches(queue, fields, requests) then
+            if not (cutoff or queue.keeps_finished) and ack_batches(queue, fields, requests) then
                 return #requests, false
             end
 

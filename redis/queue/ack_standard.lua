@@ -358,11 +358,10 @@ function AckStandard.ack(queue, state, receipts, cutoff, results)
 end
 
 
--- The shortcuts below are not for queues that keep finished jobs.
-
 -- AckStandard.ack() for one message of a queue without batches.  Returns its
--- result, and whether it woke waiting receivers.
-function AckStandard.ack_single(queue, token, id, cutoff)
+-- result, and whether it woke waiting receivers.  The optional record_jobs replaces
+-- Finished.record().
+function AckStandard.ack_single(queue, token, id, cutoff, record_jobs)
     local deliveries, deadlines = queue[Key.deliveries], queue[Key.deadlines]
     local record = call('HGET', deliveries, id)
 
@@ -372,7 +371,8 @@ function AckStandard.ack_single(queue, token, id, cutoff)
 
     local in_flight = call('ZCARD', deadlines)      -- a wrong type fails here
     local was_full = queue.waits and in_flight >= Limits.CAP
-
+    local job = queue.keeps_finished
+                and Finished.describe_one(queue, id, Finished.ACKNOWLEDGED, nil, record)
     local stream, entry_id = Entry.locate(queue, id)
 
     call('XDEL', stream, entry_id)
@@ -388,6 +388,10 @@ function AckStandard.ack_single(queue, token, id, cutoff)
         Waits.remove(queue, { id })
     end
 
+    if job then
+        (record_jobs or Finished.record)({ job })
+    end
+
     if was_full then
         Keys.wake(queue)
     end
@@ -395,6 +399,8 @@ function AckStandard.ack_single(queue, token, id, cutoff)
     return '1', entry_id ~= id and Groups.free_slots(queue, { id }) or was_full
 end
 
+
+-- The shortcuts below are not for queues that keep finished jobs.
 
 -- AckStandard.ack() for deliveries of one message each, whose tokens are
 -- distinct and whose messages have not expired.  Updates state.  Returns false,

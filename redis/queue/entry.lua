@@ -2,7 +2,7 @@
 
 local Entry = ...
 local Lib, Key = require('lib.lib'), require('queue.key')
-local call, try, concat = redis.call, redis.pcall, table.concat
+local call, try = redis.call, redis.pcall
 local byte, match, sub = string.byte, string.match, string.sub
 
 
@@ -28,10 +28,22 @@ function Entry.size(entry)
 end
 
 
+-- The body (b), attributes (a) and origin (o) of a stream entry.
+function Entry.fields(entry)
+    local values, fields = entry[2], { b = nil, a = nil }   -- the nils reserve space
+
+    for index = 1, #values, 2 do
+        fields[values[index]] = values[index + 1]
+    end
+
+    return fields
+end
+
+
 -- The origin of a message that moves: that of before, if it has one.
 function Entry.origin(p, id, origin)
     return origin and match(origin, '^[^,]*,[^,]*,[^,]*')
-           or concat({ p.q, p.gen, id }, ',')
+           or p.q .. ',' .. p.gen .. ',' .. id
 end
 
 

@@ -299,7 +299,7 @@ end
 
 -- Returns the records that fit together, and their bytes.
 local function within(records, capacity)
-    local fitting, bytes = {}, 0
+    local fitting, bytes = Lib.new_list(#records), 0
 
     for _, record in ipairs(records) do
         if bytes + record.bytes <= capacity then
@@ -364,8 +364,12 @@ end
 -- Makes room, and returns what within() does.
 local function admit(store, all_records)
     local root = store.root
-    local capacity = capacity_for(root, select(2, within(all_records, MAX_BYTES)))
-    local records, bytes = within(all_records, capacity)
+    local records, bytes = within(all_records, MAX_BYTES)
+    local capacity = capacity_for(root, bytes)
+
+    if bytes > capacity then
+        records, bytes = within(all_records, capacity)
+    end
 
     if bytes == 0 or Context.limit and Quota.admit(root, bytes / ROUNDING) then
         return {}, 0
@@ -385,15 +389,18 @@ end
 -- Returns how many records it stored.
 local function write(store, queue, all_records)
     local records, bytes = admit(store, all_records)
-    local fields, members, score = {}, {}, Lib.text(-Context.now())
+    local fields, members = Lib.new_list(4 * #records), Lib.new_list(2 * #records)
+    local score = Lib.text(-Context.now())
 
     if bytes == 0 then
         return 0
     end
 
     for _, record in ipairs(records) do
-        append_pair(fields, record.uuid, Lib.text(record.bytes) .. ' ' .. record.text)
-        append_pair(members, score, record.uuid .. ' ' .. Lib.text(record.bytes))
+        local size = Lib.text(record.bytes)
+
+        append_pair(fields, record.uuid, size .. ' ' .. record.text)
+        append_pair(members, score, record.uuid .. ' ' .. size)
 
         if record.reply then
             append_pair(fields, record.uuid .. REPLY, record.reply)

@@ -11,9 +11,9 @@
 
 local ReplyCalls = ...
 local Fifo, Context = require('fifo.fifo'), require('lib.context')
-local Lib, Report = require('lib.lib'), require('lib.report')
+local Report = require('lib.report')
 local Ack, Entry = require('queue.ack'), require('queue.entry')
-local Keys, Receipt = require('queue.keys'), require('queue.receipt')
+local Keys, AckReceive = require('queue.keys'), require('queue.ack_receive')
 local StoredReply = require('replies.stored')
 local Overrun = require('queue.overrun')
 local Finished = require('queue.finished')
@@ -23,6 +23,7 @@ local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local READY, TOO_LARGE, PENDING, GONE, FOREIGN = 0, 1, 2, 3, 4
 
 local STALE, DONE, REJECTED = '0', '1', '3'
+local LEASE_WIDTH = 5           -- arguments: Q, G, token, place and reply
 
 
 -- Returns the id, origin, tag and ttl of the message at a place, which is an id
@@ -51,9 +52,9 @@ function ReplyCalls.read_message(queue, place)
             return
         end
 
-        local fields = Lib.by_name(entry[2])
+        local fields = Entry.fields(entry)
 
-        id, origin, body, attributes = place, fields.o, entry[2][2], fields.a
+        id, origin, body, attributes = place, fields.o, fields.b, fields.a
     end
 
     local tag, ttl = StoredReply.requested(body, attributes)
@@ -106,6 +107,19 @@ function ReplyCalls.is_too_large(queue, text)
 end
 
 
+-- Stores text as the reply to a message that has left its queue, if it asks for one.
+local function store_reply(root, message, text)
+    if message and message.tag then
+        local queue_id, generation = match(message.origin, '^([^,]*),([^,]*)')
+        local _, first = Report.attempt(Keys.load_plan, root, queue_id)
+
+        if first and first.gen == generation then
+            StoredReply.store(first, message.origin, message.tag, message.ttl, text)
+        end
+    end
+end
+
+
 -- Calls remove().  If that returns true, the message at the place has left the
 -- queue, and text becomes its reply if it asks for one.
 function ReplyCalls.settle(queue, place, text, remove)
@@ -115,41 +129,55 @@ function ReplyCalls.settle(queue, place, text, remove)
         return false
     end
 
-    if message and message.tag then
-        local queue_id, generation = match(message.origin, '^([^,]*),([^,]*)')
-        local _, first = Report.attempt(Keys.load_plan, queue.root, queue_id)
-
-        if first and first.gen == generation then
-            StoredReply.store(first, message.origin, message.tag, message.ttl, text)
-        end
-    end
+    store_reply(queue.root, message, text)
 
     return true
 end
 
 
--- If the queue keeps finished jobs, it adds the job to that list.
-local function acknowledge(root, lease, now, finished)
-    local queue = Receipt.open(root, lease.queue, lease.generation, now)
-
+-- Returns what Ack.ack_one() does.  If the queue keeps finished jobs, it adds the job to that
+-- list.  The last three arguments are the results of Ack.open().
+local function acknowledge(finished, token, place, text, queue, fields, cutoff)
     if not queue then
         return STALE
     end
 
-    if ReplyCalls.is_too_large(queue, lease.reply) then
+    if ReplyCalls.is_too_large(queue, text) then
         return REJECTED
     end
 
-    local collect = queue.keeps_finished and function(jobs)
+    -- A finished job has the same members, so its message is read only once.
+    local message = not queue.keeps_finished and ReplyCalls.read_message(queue, place)
+    local result, is_outdated = Ack.ack_one(queue, fields, cutoff, token, place, function(jobs)
         for _, job in ipairs(jobs) do
-            job.reply, finished[#finished + 1] = not job.sender_owns_reply and lease.reply, job
+            job.reply, finished[#finished + 1], message = not job.tag and text, job, job
         end
+    end)
+
+    if result == DONE then
+        store_reply(queue.root, message, text)
     end
 
-    return ReplyCalls.settle(queue, lease.spot, lease.reply, function()
-        return Ack.ack(root, { lease.queue, lease.generation, lease.token,
-                               lease.spot }, now, collect) == DONE
-    end) and DONE or STALE
+    return result, is_outdated
+end
+
+
+-- Returns the reply to one request, and whether the optional queue and fields are up to date.
+local function acknowledge_all(root, leases, queue, fields)
+    local results, finished = '', { nil }
+
+    for at = 1, #leases, LEASE_WIDTH do
+        local queue_id, generation, token, place, text = unpack(leases, at, at + LEASE_WIDTH - 1)
+        local result, is_outdated = acknowledge(
+            finished, token, place, text,
+            Ack.open(root, queue_id, generation, Context.now(), queue, fields))
+
+        results, queue = results .. result, not is_outdated and queue
+    end
+
+    Finished.record(finished)
+
+    return results, queue and true
 end
 
 
@@ -158,17 +186,36 @@ end
 -- That message stays in flight.
 -- Cost: that of ack, and the size of the messages and replies.
 function ReplyCalls.reply_ack(root, args)
-    local results, finished, now = {}, {}, Context.now()
-
-    for _, lease in ipairs(args.leases) do
-        Report.check_record(Keys.queue(root, lease.queue), 'queue')
+    -- The first queue is checked when it is opened, also before any write.
+    for index = 2, #args.leases do
+        Report.check_record(Keys.queue(root, args.leases[index].queue), 'queue')
     end
 
-    for index, lease in ipairs(args.leases) do
-        results[index] = acknowledge(root, lease, now, finished)
+    return (acknowledge_all(root, args))
+end
+
+
+-- Ack.handle_ack() for requests with the leases of reply_ack.
+local function handle_replies(root, requests, queue, fields)
+    local is_current = true
+
+    for _, request in ipairs(requests) do
+        if #request % LEASE_WIDTH == 0 then
+            request.reply, is_current = acknowledge_all(root, request, is_current and queue, fields)
+        else
+            request.reply = Report.wrong('reply_receive')
+        end
+
+        if Context.spent() then
+            break
+        end
     end
 
-    Finished.record(finished)
+    return is_current
+end
 
-    return table.concat(results)
+
+-- reply_receive: ack_receive with the leases and the reply of reply_ack.
+function ReplyCalls.reply_receive(root, requests)
+    AckReceive.run(root, requests, LEASE_WIDTH, handle_replies)
 end

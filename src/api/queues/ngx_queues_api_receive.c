@@ -8,7 +8,7 @@
                                  "/queues/{queue}/messages"
 
 
-/* the field "ack" of a receive, and "ackResults" in its response */
+/* the field "ack" or "reply" of a receive, and "ackResults" in its response */
 
 typedef struct {
     ngx_queues_api_t            *api;
@@ -30,7 +30,7 @@ typedef struct {
     ngx_queues_api_wait_t        wait;
     ngx_queues_store_receive_t   receive;
     int64_t                      max;       /* receive.max, as a field type */
-    ngx_queues_api_acks_t       *acks;      /* NULL: the request has no "ack" */
+    ngx_queues_api_acks_t       *acks;      /* NULL: no "ack" or "reply" */
 } ngx_queues_api_receive_t;
 
 
@@ -40,17 +40,24 @@ ngx_queues_api_acks_add(ngx_queues_api_input_t *item, void *data)
     ngx_queues_api_acks_t *acks = data;
 
     u_char                    buf[NGX_QUEUES_BASE_HANDLE_MAX];
+    ngx_str_t                 text = item->value.raw, reply = ngx_null_string;
     ngx_queues_base_handle_t  handle;
 
     if (item->index == 0 && ngx_queues_api_handle_limit(acks->api) != NGX_OK) {
         return NGX_ERROR;
     }
 
-    if (ngx_queues_api_handle_open(acks->api, &item->value.raw, &handle, buf)
-        == NGX_OK
+    if (item->value.type == NGX_QUEUES_BASE_JSON_OBJECT
+        && ngx_queues_api_read_reply(item, &text, &reply) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_api_handle_open(acks->api, &text, &handle, buf) == NGX_OK
         && ngx_queues_same_name(&handle.project, &acks->api->project))
     {
         ngx_queues_api_receipt_of(&acks->receipts[acks->nreceipts], &handle);
+        acks->receipts[acks->nreceipts].reply = reply;
         acks->positions[acks->nreceipts++] = acks->nhandles;
     }
 
@@ -65,11 +72,20 @@ static const ngx_queues_api_array_t  ngx_queues_api_acks_array = {
     ngx_queues_api_acks_add, "at most 10 strings"
 };
 
+static const ngx_queues_api_array_t  ngx_queues_api_replies_array = {
+    0, NGX_QUEUES_STORE_BATCH_MAX, NGX_QUEUES_BASE_JSON_OBJECT,
+    ngx_queues_api_acks_add, "at most 10 objects"
+};
+
 
 static ngx_int_t
 ngx_queues_api_acks_read(ngx_queues_api_input_t *in, void *member)
 {
     ngx_queues_api_acks_t **acks = member;
+
+    if (*acks) {
+        return ngx_queues_api_reject(in, "cannot be combined with \"ack\"");
+    }
 
     *acks = ngx_queues_api_pcalloc(in->api, sizeof(ngx_queues_api_acks_t));
     if (*acks == NULL) {
@@ -88,16 +104,17 @@ ngx_queues_api_acks_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_api_acks_t *acks = data;
     ngx_queues_store_acked_t *acked = result->reply;
 
-    ngx_uint_t  i, nok, slot;
+    ngx_uint_t                i, nok, slot;
+    ngx_queues_api_receipt_e  outcome;
 
     if (result->code == NGX_QUEUES_STORE_OK) {
         acks->failure = NULL;
 
         for (i = 0, nok = 0; i < acks->nreceipts; i++) {
-            acks->results[acks->positions[i]] = acked->ok[i]
-                                                ? NGX_QUEUES_API_RECEIPT_OK
-                                                : NGX_QUEUES_API_RECEIPT_STALE;
-            nok += acked->ok[i];
+            outcome = ngx_queues_api_outcome(acked, i);
+
+            acks->results[acks->positions[i]] = outcome;
+            nok += (outcome == NGX_QUEUES_API_RECEIPT_OK);
         }
 
         slot = ngx_queues_api_slot(acks->api->surface);
@@ -129,7 +146,7 @@ ngx_queues_api_acks_start(ngx_queues_api_acks_t *acks,
     }
 
     if (ngx_queues_store_ack_first(&api->root, &api->ref, acks->receipts,
-                                   acks->nreceipts, receive->max,
+                                   acks->nreceipts, receive,
                                    ngx_queues_api_acks_done, acks)
         != NGX_OK)
     {
@@ -139,7 +156,6 @@ ngx_queues_api_acks_start(ngx_queues_api_acks_t *acks,
     ngx_queues_http_op_hold(api->op);
 
     acks->failure = "acknowledgment failed";
-    receive->after_ack = 1;
 
     return NGX_OK;
 }
@@ -216,6 +232,9 @@ static const ngx_queues_api_field_t  ngx_queues_api_receive_fields[] = {
     ngx_queues_api_field("ack", ngx_queues_api_acks_read,
                          ngx_queues_api_receive_t, acks,
                          .data = &ngx_queues_api_acks_array),
+    ngx_queues_api_field("reply", ngx_queues_api_acks_read,
+                         ngx_queues_api_receive_t, acks,
+                         .data = &ngx_queues_api_replies_array),
     ngx_queues_api_null_field
 };
 
@@ -231,7 +250,7 @@ ngx_queues_api_receive_done(void *data, ngx_queues_store_result_t *result)
     /* later tries only receive */
 
     if (ctx->receive.after_ack) {
-        ctx->receive.after_ack = 0;
+        ctx->receive.after_ack = NULL;
         ngx_queues_api_acks_finish(ctx->acks, result);
     }
 

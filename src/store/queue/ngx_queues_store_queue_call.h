@@ -30,8 +30,6 @@ typedef struct {
 
 extern const ngx_queues_codec_t  ngx_queues_codec_SPOT, ngx_queues_codec_ONCE;
 
-extern const ngx_queues_function_t  ngx_queues_store_ack_receive_function;
-
 extern const ngx_queues_column_t  ngx_queues_store_new_queue_columns[],
     ngx_queues_store_update_columns[], ngx_queues_store_queue_columns[],
     ngx_queues_store_counted_columns[], ngx_queues_store_totals_columns[],

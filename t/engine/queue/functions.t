@@ -43,7 +43,7 @@ subtest 'library' => sub {
         receive => 'allow-oom', ack => 'allow-oom', ack_receive => 'allow-oom',
         visibility => 'allow-oom', undo => 'allow-oom', wake_next => 'allow-oom',
         report_failure => 'allow-oom',
-        reply_get => 'no-writes', reply_ack => 'allow-oom',
+        reply_get => 'no-writes', reply_ack => 'allow-oom', reply_receive => 'allow-oom',
         push_reply => 'allow-oom',
         (map { ("${_}withhold" => 'allow-oom') } '', 'push_', 'sqs_'),
         run_now => 'allow-oom', message_run_now => 'allow-oom',
