@@ -44,6 +44,8 @@ sub take_batch {
     return $request;
 }
 
+# A receive would carry results that are much smaller than 1,000 bytes.
+
 sub finish_together {
     my ($app, @sizes) = @_;
 
@@ -83,11 +85,12 @@ scenario $server, 'a rejected batch of reports', sub {
     my ($app) = @_;
     my ($relay, @relayed) = $app->relay;
 
-    my @ids = finish_together($app->queue(@relayed, finishedRetentionSeconds => 600), 1, 2);
+    my @ids = finish_together($app->queue(@relayed, finishedRetentionSeconds => 600), 1001, 1002);
 
     $relay->reject(take_batch($relay), 413);
     is(@{ $relay->pass($relay->take)->{json}{results} }, 1, 'is split') for 1, 2;
-    is(join(' ', map { $app->call(result => 'q', $_) } @ids), 'x xx', 'both jobs have their results');
+    is(join(' ', map { length $app->call(result => 'q', $_) } @ids), '1001 1002',
+       'both jobs have their results');
 };
 
 scenario $server, 'one rejected report in a batch', sub {
@@ -96,7 +99,7 @@ scenario $server, 'one rejected report in a batch', sub {
 
     $app->queue(@relayed, finishedRetentionSeconds => 600, maxMessageBytes => 1024);
 
-    my @ids = finish_together($app, 1, 2000);
+    my @ids = finish_together($app, 1000, 2000);
 
     $relay->pass(take_batch($relay));
     $relay->pass($relay->take);
