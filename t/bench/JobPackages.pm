@@ -18,6 +18,7 @@ my %LOADS = (
     bulk       => { title => '`sendMany`', batch => 10 },
     hundreds   => { title => '`sendMany` with `batchSize: 100`', batch => 10, batchSize => 100 },
     results    => { title => 'Kept results', results => 1 },
+    steadyresults => { title => 'Kept results, 100 per second', results => 1, rate => 100 },
     uneven     => { title => 'Handlers of 1 to 40 ms', uneven => 1 },
     eight      => { title => 'Ten concurrent senders, 8 nginx workers', setup => 'node-8' },
     sizing     => { title => '500 per second, 1000 bytes, 8 nginx workers', setup => 'node-8',
@@ -33,11 +34,11 @@ my %LOADS = (
 my %NODE = (
     title => 'Node.js package', setup => 'node-1', peer => 'BullMQ',
     version => \&JobSetup::bullmq_version,
-    loads => [qw/single eight delay retry results bulk hundreds steady steadydelay steadyretry
-                 sizing uneven sequential idle/],
-    all => { single => 0.5, delay => 0.5, hundreds => 0.5, retry => 0.7 },
+    loads => [qw/single eight delay retry results bulk hundreds steady steadyresults steadydelay
+                 steadyretry sizing uneven sequential idle/],
+    all => { single => 0.5, delay => 0.5, hundreds => 0.5, retry => 0.7, steadyresults => 1 },
     requests => { single => 0.36, delay => 0.36, retry => 0.6, bulk => 0.21, hundreds => 0.13,
-                  steady => 2.1, uneven => 1.25, idle => 13 },
+                  steady => 2.1, steadyresults => 2.1, uneven => 1.25, idle => 13 },
 );
 my %ADAPTER = (
     title => 'module `ngx-queues/bullmq`', setup => 'adapter-1', peer => 'BullMQ',
