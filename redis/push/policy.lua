@@ -40,6 +40,7 @@ end
 
 -- The reverse.  An older node leaves pt and ao when it replaces or removes the policy.
 -- A leftover ao would discard messages, so it applies only to the rp that it quotes.
+-- It therefore applies again if an older node restores that rp.
 function Policy.join_retry(subscription)
     local policy, suffix = subscription.rp, subscription.pt or ''
     local acknowledge_on, quoted_policy = match(subscription.ao or '', '^([^ ]+) (.+)$')

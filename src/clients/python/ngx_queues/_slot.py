@@ -11,6 +11,8 @@ from ._loop import Loop
 from ._outcomes import Outcome
 from ._types import InterruptReason
 
+# How long a replaced child has to end its lifespan(). At a shutdown or an
+# interruption, it has cleanup_seconds instead, and at least 1 s if it is idle.
 REPLACE_SECONDS = 5
 # A child that cannot import the application would be replaced forever.
 MAX_FAILED_STARTS = 3
