@@ -355,20 +355,6 @@ sub replies {
     return;
 }
 
-# Replaces each "sleep N # until COUNT requests wait" with a wait for that event.
-
-sub without_sleeps {
-    my (@blocks) = @_;
-
-    $_->{text} =~ s{^sleep \d+ +\# until (\d+) requests wait$}
-                   {until queuectl gates get model --json 2>&1 \\
-                          | jq -e '.counts.running == 0 and .counts.waiting == $1' >/dev/null 2>&1
-                    do sleep 0.1; done}mg
-        for @blocks;
-
-    return @blocks;
-}
-
 sub gates {
     my ($self) = @_;
 
@@ -378,7 +364,7 @@ sub gates {
     $self->after_quickstart(@{ (readme_parts())[-1] });
 
     $self->configure(block($page, qr/^queues_gate/));
-    $self->after_quickstart(without_sleeps(blocks($page)));
+    $self->after_quickstart(blocks($page));
 
     return;
 }
