@@ -18,6 +18,11 @@
 --
 -- Sorted sets of folders: root:bt has the held ones by their next check.  root:br has
 -- the released ones and root:bk the closed ones, by the time from which keep counts.
+--
+-- A queue with damaged keys stays a live holder until it is repaired.  Lost indexes are
+-- rebuilt from the folders' records.  A lost record is not recreated, because it would
+-- lack the other holders.  Its folder is never removed automatically, because Redis may
+-- have started empty by mistake.
 
 local Folders = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -1,5 +1,9 @@
 -- Records pauses, holds and failed connects.  Their backlog is no overload, so
 -- workers suspend busy_timeout= for it.
+--
+-- That applies to the whole backlog, not only to the requests that waited in a pause,
+-- because later ones wait behind them.  So the last interruption stays recorded until
+-- nothing waits and a slot is free.
 
 local Interruptions = ...
 local Record = require('gates.record')

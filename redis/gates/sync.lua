@@ -5,6 +5,16 @@
 -- last call, when it renewed its lease, and the ids that other workers' calls
 -- have granted to it since.  An idle worker's renewal time is 0, so that its next
 -- call shortens the lease again.
+--
+-- A hold starts if the gate is new, its state is older than a worker's last call, or a
+-- worker returns with running requests.  It also starts for a pause after 1.5 seconds
+-- without a call, and after 3 seconds without a call if requests were running or the
+-- caller replaces its registration.
+--
+-- A gate without tickets or a hold is idle.  Its subscribed workers call every 30
+-- seconds, for a 90-second lease.  Changed settings and a lost gate are announced on
+-- the project's channel.  An idle worker's call does not prevent a hold, because that
+-- worker may have missed an outage.
 
 local Sync = ...
 local Clock, Context = require('lib.clock'), require('lib.context')

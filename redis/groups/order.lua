@@ -7,6 +7,8 @@
 --     1, 2, …        the ids, in the order of delivery
 --     times          id → the time by which it goes
 --     sent, placed   a reader for each of the two sources
+--
+-- A replacement stays in Key.delays, where every version finds it.
 
 local GroupOrder = ...
 local Lib, Key = require('lib.lib'), require('queue.key')

@@ -1,6 +1,9 @@
 -- Releases the folders that no queue holds, hands them to a node for removal, and
 -- returns empty queues to format version 1: see docs/internals/backlog.md.  None
 -- of this is on the agenda, from which older nodes would remove it.
+--
+-- Folders are checked only after messages have left a queue, and otherwise every 10
+-- minutes, so an idle backlog costs almost nothing.
 
 local Cleanup = ...
 local Clock, Context = require('lib.clock'), require('lib.context')

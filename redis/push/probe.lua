@@ -1,6 +1,6 @@
 -- Claims of a subscription whose circuit breaker is open.  Each takes one
 -- message, chosen so that a run of bad messages does not look like an outage.
--- See "Circuit breaker" in docs/internals/push.md.
+-- See "Circuit breaker" in docs/webhooks/send.md.
 --
 --     probe  The message with the fewest receives
 --     new    An untried message: it has no receive, or one if batchSize is

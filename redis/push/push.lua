@@ -19,6 +19,11 @@
 --
 -- If the clock went back, leases that end more than 7 s ahead are shortened,
 -- and so are open deliveries that end more than 610 s ahead.
+--
+-- The leases stay short, and in the project.  Longer ones would need the membership to
+-- detect dead workers, but a project's functions cannot read it in a cluster.  A member
+-- may also be unable to reach one shard, and older nodes shorten a long lease as if the
+-- clock had gone back.
 
 local Push = ...
 local Clock = require('lib.clock')

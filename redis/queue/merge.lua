@@ -23,6 +23,9 @@
 --          message's id would not do: an expiry or a job key can keep changing it.
 --     xs   The due time up to which no expiring message is left
 --     xo   The id at which the search for the oldest due message continues
+--
+-- While a due message is late, a receive also searches the delayed stream in bounded
+-- steps, because a keyed message at the head of Key.delays can hide older ones.
 
 local Merge = ...
 local Lib, Dead = require('lib.lib'), require('queue.dead')

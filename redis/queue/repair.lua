@@ -36,7 +36,7 @@
 --     jk                     Job keys are forgotten, and their messages stay
 --                            (not reported).
 --     jp, standard g         Places and missed turns are lost (not reported).
---     bh, bt, br, bq         See docs/internals/backlog.md.
+--     bh, bt, br, bq         See backlog/folders.lua.
 
 local Repair = ...
 local Fifo, Entry = require('fifo.fifo'), require('queue.entry')

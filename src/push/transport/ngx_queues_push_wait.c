@@ -10,6 +10,16 @@
  *
  * An attempt that waits for its endpoint is not in the list, so distant and
  * silent endpoints delay nobody, and their handshakes overlap.
+ *
+ * A limit on concurrent handshakes would slow distant endpoints instead, and
+ * silent ones could exhaust it.
+ *
+ * A connection that becomes idle goes to the first unconnected attempt that may
+ * use it.  It passes through the pool, so the scheme, host, port and checked
+ * address must match.
+ *
+ * If a request is never sent because it has waited too long, its messages are
+ * released without using an attempt, and nginx logs a warning.
  */
 
 #include "ngx_queues_push_client.h"
@@ -195,7 +205,7 @@ ngx_queues_push_wait_round(ngx_uint_t ahead)
  * Runs once per iteration of the event loop.  nginx accepts only one connection
  * per iteration, so after a step the loop runs for as long as the step took.
  * The pause also ends after a number of iterations, which unlike a timer cost
- * an otherwise idle worker almost no time.
+ * an otherwise idle worker almost no time.  A timer would halve its throughput.
  */
 
 static void

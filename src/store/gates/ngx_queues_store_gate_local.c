@@ -2,6 +2,11 @@
 /*
  * A gate without Redis.  The node applies max_concurrency alone, and its
  * workers take the free slots in the order of their oldest waiters.
+ *
+ * It continues until 200 ms before the end of the hold that follows the outage,
+ * and reports each start.  Redis thus knows them all when it grants again.  A
+ * grant can precede the hold, so a worker returns one that would exceed the
+ * limit together with its node's local starts.
  */
 
 #include "ngx_queues_store_gate.h"

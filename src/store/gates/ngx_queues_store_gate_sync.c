@@ -3,6 +3,10 @@
  * A worker's calls of gate_sync.  It has one in flight per gate, so changes
  * coalesce under load.  After a failure, the next call replaces everything that
  * Redis knows of this worker.
+ *
+ * Unless the gate is idle, a worker calls at least once a second, to renew its
+ * 6-second lease.  A grant for another worker goes to that worker's channel,
+ * and also into its next reply.
  */
 
 #include "ngx_queues_store_gate.h"

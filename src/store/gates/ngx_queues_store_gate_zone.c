@@ -2,6 +2,9 @@
 /*
  * What a node's workers share about a gate.  Each gate has a zone of its own,
  * so nginx keeps it across reloads and frees it with the directive.
+ *
+ * A reload can thus add gates without space in queues_zone.  Each worker has
+ * its own row, so a crash leaks no slot.
  */
 
 #include "ngx_queues_store_gate.h"
