@@ -23,6 +23,9 @@
 --       The folder has been released.
 --   PACK plain
 --       A content hash is missing, because the queue's settings have changed.
+--
+-- The permit to pack without asking saves a call.  With it, each worker can exceed a
+-- folder's size and max_size by 128 files or 8 MiB.
 
 local Packing = ...
 local Context, Lib = require('lib.context'), require('lib.lib')

@@ -5,6 +5,9 @@
 --     rh    When a receive last had to wait for a token (ms)
 --     rq    "WORKER TIME " for each nginx worker that has booked the time of a token
 --
+-- A long poll that finds no token does not set the waiting flag, because no send or ack
+-- could help it.  Its worker books the time of a later token instead.
+--
 -- Because of the bookings, one worker asks for each token.  A booking reserves nothing,
 -- and every waiting worker looks again within a second of the next token.  A change of
 -- the limit or a returned token always broadcasts.  A notified worker that finds no

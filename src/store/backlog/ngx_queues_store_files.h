@@ -4,6 +4,11 @@
  * thread pool, checks the directory's id first, and ends for the caller after
  * queues_redis_timeout.  Failures are logged, counted and reported as a finding
  * here.
+ *
+ * A node's workers share the volume's state.  After a write times out, sends
+ * store records immediately.  After reads of several files fail in a row,
+ * receives also fail immediately.  Only a background probe ends either state,
+ * so no request waits to find out.
  */
 
 #ifndef _NGX_QUEUES_STORE_FILES_H_INCLUDED_

@@ -1,4 +1,9 @@
 
+/*
+ * The first replay only renames a file, because unlink() can be slower than a
+ * write, and a busy folder would then never empty.
+ */
+
 #include "ngx_queues_store_spool_replay.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
 
