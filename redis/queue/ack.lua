@@ -223,7 +223,7 @@ end
 -- includes the second mention of an id.
 -- Cost: O(n * log in flight).
 -- If all receipts name one queue, a caller can pass the results of Records.find()
--- with State.read().  Returns whether they are still up to date.
+-- with a reader of queue/state.lua.  Returns whether they are still up to date.
 function Ack.handle_ack(root, requests, queue, fields)
     local index = 1
 

@@ -146,11 +146,13 @@ local function acknowledge(finished, token, place, text, queue, fields, cutoff)
         return REJECTED
     end
 
-    -- A finished job has the same members, so its message is read only once.
+    -- A finished job has its message's origin, tag and ttl, which saves a second read.
     local message = not queue.keeps_finished and ReplyCalls.read_message(queue, place)
     local result, is_outdated = Ack.ack_one(queue, fields, cutoff, token, place, function(jobs)
         for _, job in ipairs(jobs) do
-            job.reply, finished[#finished + 1], message = not job.tag and text, job, job
+            message = job
+            job.reply = not job.tag and text
+            finished[#finished + 1] = job
         end
     end)
 

@@ -24,7 +24,7 @@ my ($new_url, $old_url) = ($new->url, $old->url);
 # Below /any, a third of a connection's requests go to the old node. The fourth of every ten runs
 # as a mirror, while its client gets 502.
 
-my $balancer = NgxQueues::Server->new(node_of => $new, http => <<"HTTP", locations => <<'END');
+my $balancer = NgxQueues::Server->new(redis => 0, queues => 0, http => <<"HTTP", locations => <<'END');
 map "\$connection_requests \$request_uri" \$node { "~[258] /any/" $old_url; default $new_url; }
 map \$request_uri \$path { ~^/\\w+(?<rest>.*) \$rest; }
 map \$request_body \$has_results { '~"reply":' 1; default 0; }
