@@ -36,14 +36,14 @@ sub start {
 sub take_results {
     my ($relay) = @_;
 
-    while (1) {
+    for (1 .. 3) {
         my $request = $relay->take;
 
         return $request if $request->{json}{reply} || $request->{json}{entries};
         push @{ $relay->{receives} }, $request;
     }
 
-    return;
+    die "no request has results\n";
 }
 
 sub form {

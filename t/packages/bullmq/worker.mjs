@@ -67,6 +67,20 @@ describe("concurrently", { concurrency: true }, () => {
     })
   }
 
+  for (const hasListener of [false, true]) {
+    it(`a result has its own request only for a listener: ${hasListener}`, async (test) => {
+      const { queue, work, stored } = setUp(test, { finishedRetentionSeconds: 600 })
+      const routes = []
+      const worker = await proxied(() => work(async () => 7), /POST/, ({ url, body }, forward) => {
+        if (body.includes('"status":200')) routes.push(url.split("/").at(-1))
+        return forward()
+      })
+      if (hasListener) worker.on("completed", () => {})
+      assert.equal(await stored.result((await queue.add("a")).id), 7)
+      assert.deepEqual(routes, [hasListener ? "reply" : "receive"])
+    })
+  }
+
   it("a paused worker keeps its process alive until close()", async (test) => {
     const { stdout } = await promisify(execFile)(process.execPath, ["-e", `
       const worker = new (require("ngx-queues/bullmq").Worker)("${setUp(test).name}", () => {})
