@@ -10,7 +10,7 @@ use Test::More;
 use NgxQueues::Api 'expect';
 use NgxQueues::Burst;
 use NgxQueues::Calls;
-use NgxQueues::Messages 'bodies';
+use NgxQueues::Messages qw/bodies send_all/;
 use NgxQueues::Metrics;
 use NgxQueues::Queue;
 use NgxQueues::Server;
@@ -138,6 +138,19 @@ for my $field (qw/ack reply/) {
         is(bodies(messages(finish(@polls))), 'd', 'and the last one still waits');
     };
 }
+
+subtest 'FIFO groups' => sub {
+    my $queue = queue(kind => 'fifo', finishedRetentionSeconds => 0);
+
+    send_all($queue, qw/a1 b1/);
+
+    my @held = $queue->receive(maxMessages => 2);
+
+    send_all($queue, qw/a2 b2/);
+    is(outcome(call($queue, [map { entry($_) } @held], maxMessages => 10)), 'ok ok / a2 b2',
+       'continue in the same call');
+    is($queue->counts, '0 2 0', 'and the counts follow');
+};
 
 subtest 'concurrent requests' => sub {
     my @queues = (queue(), queue());
