@@ -32,6 +32,7 @@ def send_by_default():
 
 @worker.task
 def wait_until_deleted(id):
+    emails.send("started", delay_seconds=600)
     until(lambda: emails.get(id)["state"] == "deleted")
 
 
@@ -40,10 +41,10 @@ def run(*queue_names):
 
 
 def start_thread(is_daemon):
-    """Returns when the worker has a job."""
+    """Returns when the job runs. Until then, a shutdown would release it."""
     logging.basicConfig(level=logging.INFO, stream=sys.stdout)
     threading.Thread(target=worker.run, daemon=is_daemon).start()
-    until(lambda: emails.request("GET")["counts"]["inFlight"])
+    until(lambda: emails.request("GET")["counts"]["delayed"] == 2)
 
 
 def exit_with_a_daemon_thread():
