@@ -31,8 +31,8 @@ def send_by_default():
 
 
 @worker.task
-def wait_until_deleted(id):
-    emails.send("started", delay_seconds=600)
+def wait_until_deleted(id, start_marker):
+    emails.cancel(start_marker)
     until(lambda: emails.get(id)["state"] == "deleted")
 
 
@@ -44,7 +44,7 @@ def start_thread(is_daemon):
     """Returns when the job runs. Until then, a shutdown would release it."""
     logging.basicConfig(level=logging.INFO, stream=sys.stdout)
     threading.Thread(target=worker.run, daemon=is_daemon).start()
-    until(lambda: emails.request("GET")["counts"]["delayed"] == 2)
+    until(lambda: emails.request("GET")["counts"]["delayed"] == 1)
 
 
 def exit_with_a_daemon_thread():
@@ -98,8 +98,9 @@ class Programs(unittest.TestCase):
                          [mailer.pid, exporter.pid])
 
     def finish_a_job_after(self, text, function):
-        gate = emails.send("gate", delay_seconds=600)["message_id"]
-        sent = wait_until_deleted.send(gate)
+        gate, marker = (emails.send(name, delay_seconds=600)["message_id"]
+                        for name in ("gate", "marker"))
+        sent = wait_until_deleted.send(gate, marker)
         with tempfile.NamedTemporaryFile() as output:
             process = self.start(function, stdout=output)
             until(lambda: text in Path(output.name).read_text())
