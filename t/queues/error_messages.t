@@ -83,7 +83,7 @@ $::auth
 --- error_code: 400
 --- response_body eval
 main::invalid('Unknown field "max". Allowed: maxMessages, waitSeconds, '
-              . 'visibilityTimeoutSeconds, ack.', 'max')
+              . 'visibilityTimeoutSeconds, ack, reply.', 'max')
 
 
 
