@@ -43,7 +43,8 @@ sub cost_of_job {
 
     is($app->call(result => 'jobs', $id), $data->{result}, 'the result is stored');
 
-    return [$requests, scalar @calls, @calls + sum0(map { $_->{commands} } @calls)];
+    # A send's call is followed by one command that detects data loss.
+    return [$requests, scalar @calls, 1 + @calls + sum0(map { $_->{commands} } @calls)];
 }
 
 # The median leaves out the jobs that coincide with a check-in, maintenance or the end of a poll.
