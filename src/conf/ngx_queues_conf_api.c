@@ -165,9 +165,9 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
             *served = conf->api;
         }
 
-        /* the error about missing API keys must not name the SQS API */
+        /* the error about missing API keys names the first that needs them */
 
-        if (!qmcf->auth || !conf->api->sigv4) {
+        if (!qmcf->auth) {
             qmcf->used = conf->directive;
         }
 

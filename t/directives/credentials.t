@@ -187,3 +187,51 @@ Accept: application/json
 --- error_log
 [emerg]
 "queues_api" has no credentials to check: add "queues_api_keys FILE;"
+
+
+
+=== TEST 11: queues_api_keys: the error names the first directive that needs a key
+--- http_config
+    $TEST_NGINX_REDIS
+    queues_secret_file $TEST_NGINX_SECRET_FILE;
+    queues_signature stripe stripe secret_file=$TEST_NGINX_SECRET_FILE;
+--- config
+    location /v1/ { queues_api; }
+    location /in  { queues_enqueue acme/shop/inbox request verify=stripe; }
+--- must_die
+--- error_log
+[emerg]
+"queues_api" has no credentials to check
+
+
+
+=== TEST 12: queues_api_keys: nor does it name a later health check or API
+--- http_config
+    $TEST_NGINX_REDIS
+    queues_secret_file $TEST_NGINX_SECRET_FILE;
+--- config
+    location /v1/     { queues_api; }
+    location /api/v1/ { queues_queen_api acme/shop; }
+    location /health  { queues_health; }
+--- must_die
+--- error_log
+[emerg]
+"queues_api" has no credentials to check
+
+
+
+=== TEST 13: queues_api_keys: nor the SQS API or an open location, in any order
+--- http_config
+    $TEST_NGINX_REDIS
+    queues_secret_file $TEST_NGINX_SECRET_FILE;
+    queues_sqs_credentials $TEST_NGINX_DIR/shop.sqs;
+--- config
+    location /a   { queues_sqs_api acme/shop; }
+    location /b   { queues_api; queues_auth off; }
+    location /in  { queues_enqueue acme/shop/inbox; }
+    location /sqs { queues_sqs_api acme/shop; }
+    location /v1/ { queues_api; queues_auth off; }
+--- must_die
+--- error_log
+[emerg]
+"queues_enqueue" has no credentials to check
