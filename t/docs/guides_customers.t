@@ -25,7 +25,7 @@ my $server = NgxQueues::Server->new(redis => { clock => 1 },
 my $client = $server->client;
 my $project = '/v1/organizations/acme/projects/shop';
 my @blocks = blocks('docs/webhooks/customers.md');
-my ($emit) = grep { $_->{text} =~ /sender emit/ } @blocks;
+my ($notify) = grep { $_->{text} =~ /sender notify/ } @blocks;
 
 local $ENV{PYTHONDONTWRITEBYTECODE} = 1;
 
@@ -35,7 +35,7 @@ symlink "$top/$_", "$dir/$_" for qw/docs src/;
 
 # The second retry is 5 minutes away, so the next steps do not race it.
 
-$emit->{text} .= <<'END';
+$notify->{text} .= <<'END';
 until api "$P/queues/globex/messages?state=retrying" | grep -q '"receiveCount":2'; do
     sleep 0.2
 done
@@ -62,6 +62,10 @@ sub is_empty {
 
     return sender("failures $name") eq '';
 }
+
+is($client->get("$project/queues/$_->[0]")->{json}{totals}{sent}, $_->[1], "the guide's events for $_->[0]")
+    for ['initech-billing', 1], ['initech-shop', 2];
+sender("remove initech-$_") for qw/billing shop/;
 
 # Users run it by this path, which is a symbolic link.
 

@@ -21,10 +21,13 @@ def record(job: Job) -> None:
              report["attributes"].get("eventId"), report["at"],
              report.get("status"), report.get("error", {}).get("message")])
         if inserted.rowcount and "pausedBy" in report:
-            for (name,) in database.execute(
-                    "SELECT DISTINCT name FROM endpoints WHERE queue = ?",
+            for name, customer in database.execute(
+                    "SELECT DISTINCT name, coalesce(customer, name)"
+                    " FROM endpoints LEFT JOIN owners USING (name)"
+                    " WHERE queue = ? AND customer IS NOT ''",
                     [report["queue"]]):
-                print(name, "is paused", flush=True)  # notify the customer
+                owner = "" if customer == name else f" of {customer}"
+                print(f"{name}{owner} is paused", flush=True)  # email them
         database.commit()
 
 

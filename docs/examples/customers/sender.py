@@ -4,18 +4,26 @@ QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \\
     ENDPOINTS=endpoints.sqlite python3 sender.py COMMAND
 
 add NAME URL TYPE...       Add an endpoint, and print its secret
+types NAME TYPE...         Replace its event types
+assign NAME CUSTOMER       Set its customer
 remove NAME                Remove it, with its undelivered events
-emit TYPE ID JSON          Send an event to all endpoints of its type
+notify CUSTOMER TYPE ID JSON
+                           Send an event to that customer's endpoints
+emit TYPE ID JSON          Send a public event to EVERY customer's endpoints
 failures NAME              List an endpoint's undelivered events
 resend NAME MESSAGE_ID     Retry one of them
 replay NAME TYPE ID JSON   Send a delivered event again
 attempts NAME              List the attempts that reports.py has stored
 test NAME [SECONDS]        Send a test event, and wait for its report
 
+In an endpoint's types, * matches any text.
+An endpoint belongs to the customer NAME, unless add has CUSTOMER=OTHER.
+With CUSTOMER set, a command fails if NAME belongs to another customer.
 With SETTINGS=FILE, add merges that JSON object into the new subscription.
 If JSON is -, it is read from standard input.
 """
 
+import contextlib
 import inspect
 import json
 import os
@@ -27,7 +35,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 ORG, PROJECT = os.environ["QUEUES_PROJECT"].split("/")
@@ -38,16 +46,43 @@ MAX_REPORTS = 100_000
 MAX_EVENT_BYTES = 1_048_576
 DAY = 86_400
 
+# A row of `endpoints` without a type keeps an endpoint that has no exact type.
+# The triggers also apply to programs that know only that table. An endpoint
+# has the customer '' from the start of its removal.
+SCHEMA = """
+CREATE TABLE IF NOT EXISTS endpoints
+    (type, name, queue, PRIMARY KEY (type, name));
+CREATE TABLE IF NOT EXISTS patterns
+    (name, pattern, PRIMARY KEY (name, pattern));
+CREATE TABLE IF NOT EXISTS owners (name PRIMARY KEY, customer);
+CREATE TABLE IF NOT EXISTS attempts
+    (delivery PRIMARY KEY, queue, message, event, at, status, error);
+CREATE INDEX IF NOT EXISTS by_message ON attempts (queue, message);
+
+CREATE TRIGGER IF NOT EXISTS removing AFTER UPDATE OF type ON endpoints
+WHEN new.type IS NULL BEGIN
+    DELETE FROM patterns WHERE name = old.name;
+    INSERT OR REPLACE INTO owners VALUES (old.name, '');
+END;
+CREATE TRIGGER IF NOT EXISTS removed AFTER DELETE ON endpoints BEGIN
+    DELETE FROM patterns WHERE name = old.name AND NOT EXISTS
+        (SELECT 1 FROM endpoints WHERE name = old.name AND queue = old.queue);
+    DELETE FROM owners WHERE name = old.name AND NOT EXISTS
+        (SELECT 1 FROM endpoints WHERE name = old.name);
+END"""
+
 
 def open_database() -> sqlite3.Connection:
     connection = sqlite3.connect(os.environ["ENDPOINTS"], isolation_level=None)
-    connection.executescript("""
-        CREATE TABLE IF NOT EXISTS endpoints
-            (type, name, queue, PRIMARY KEY (type, name));
-        CREATE TABLE IF NOT EXISTS attempts
-            (delivery PRIMARY KEY, queue, message, event, at, status, error);
-        CREATE INDEX IF NOT EXISTS by_message ON attempts (queue, message)""")
+    connection.executescript(SCHEMA)
     return connection
+
+
+@contextlib.contextmanager
+def transaction() -> Iterator[None]:
+    with database:
+        database.execute("BEGIN IMMEDIATE")
+        yield
 
 
 def encode(value: object) -> bytes:
@@ -79,11 +114,29 @@ def is_endpoint(name: str) -> bool:
         "SELECT 1 FROM endpoints WHERE name = ?", [name]).fetchall())
 
 
+def customer_of(name: str) -> str:
+    row = database.execute(
+        "SELECT coalesce(customer, name) FROM endpoints"
+        " LEFT JOIN owners USING (name) WHERE name = ?", [name]).fetchone()
+    if not row or not row[0]:
+        sys.exit(f"{name} is being removed. Repeat its removal, "
+                 "or assign it to its customer to keep it.")
+    return str(row[0])
+
+
+def check_customer(name: str) -> None:
+    if "CUSTOMER" in os.environ and os.environ["CUSTOMER"] != customer_of(name):
+        sys.exit(f"The endpoint {name} belongs to another customer.")
+
+
+def find_subscription(name: str) -> Any:
+    page = api("GET", f"/subscriptions?queue={name}", ignore="queue_not_found")
+    return page["subscriptions"][0] if page and page["subscriptions"] else None
+
+
 def subscription_of(name: str) -> Any:
-    found = api("GET", f"/subscriptions?queue={name}")["subscriptions"]
-    if not found:
-        sys.exit(f"{name} has no subscription. Add the endpoint again.")
-    return found[0]
+    return (find_subscription(name)
+            or sys.exit(f"{name} has no subscription. Add the endpoint again."))
 
 
 def current_error(subscription: Any) -> str:
@@ -108,14 +161,20 @@ def reserve(name: str) -> None:
     for queue in (name, f"{name}-dead"):
         if api("GET", f"/queues/{queue}", ignore="queue_not_found"):
             sys.exit(f"The queue {queue} has another use. Choose another name.")
-    database.execute("INSERT INTO endpoints (name) VALUES (?)", [name])
+    with transaction():
+        for other in (f"{name}-dead", name.removesuffix("-dead"), name):
+            if is_endpoint(other):  # its add has not created the queues yet
+                sys.exit(f"The endpoint {other} exists. Choose another name.")
+        database.execute("INSERT INTO endpoints (name) VALUES (?)", [name])
+        database.execute("INSERT INTO owners VALUES (?, ?)",
+                         [name, os.environ.get("CUSTOMER", name)])
 
 
 def create_queue(name: str, **settings: Any) -> None:
     api("POST", "/queues", {"name": name, **settings}, ignore="queue_exists")
 
 
-def read_settings() -> dict[str, Any]:
+def read_settings(name: str, url: str) -> dict[str, Any]:
     if not os.environ.get("SETTINGS"):
         return {}
     with open(os.environ["SETTINGS"], encoding="utf-8") as file:
@@ -123,15 +182,40 @@ def read_settings() -> dict[str, Any]:
     if not (isinstance(settings, dict)
             and isinstance(settings.get("target", {}), dict)):
         sys.exit("SETTINGS and its target must be JSON objects.")
+    if (settings.get("queueId", name) != name
+            or settings.get("target", {}).get("url", url) != url):
+        sys.exit("SETTINGS has another endpoint's queueId or url. Remove it.")
     return settings
+
+
+def store_types(name: str, queue: str, types: Iterable[str]) -> None:
+    """Call it in a transaction. It drops the types of a deleted queue."""
+    customer_of(name)  # fails if a removal has started
+    database.execute(
+        "INSERT INTO endpoints SELECT NULL, ?, ?"
+        " EXCEPT SELECT * FROM endpoints", [name, queue])
+    database.execute(
+        "DELETE FROM endpoints WHERE name = ? AND queue != ?", [name, queue])
+    for event_type in types:
+        if "*" in event_type:
+            database.execute("INSERT OR IGNORE INTO patterns VALUES (?, ?)",
+                             [name, event_type])
+        else:
+            database.execute("INSERT OR IGNORE INTO endpoints VALUES (?, ?, ?)",
+                             [event_type, name, queue])
 
 
 def add(name: str, url: str, *types: str) -> None:
     """Safe to repeat. An Idempotency-Key would outlast a removal."""
-    settings = read_settings()
+    settings = read_settings(name, url)
     create_queue(REPORTS, maxBacklog=MAX_REPORTS)
     if not is_endpoint(name):
         reserve(name)
+    check_customer(name)
+    if (customer_of(name) != os.environ.get("CUSTOMER", name)
+            and not find_subscription(name)):  # or any URL would get its events
+        sys.exit(f"{name} belongs to {customer_of(name)}. "
+                 "Set CUSTOMER, or choose another name.")
     create_queue(f"{name}-dead", retentionSeconds=14 * DAY)
     create_queue(name, maxBacklog=MAX_BACKLOG, retentionSeconds=7 * DAY,
                  maxMessageBytes=MAX_EVENT_BYTES,
@@ -154,11 +238,8 @@ def add(name: str, url: str, *types: str) -> None:
     if not created:  # a report queue that was created again has a new id
         api("PATCH", f"/subscriptions/{subscription['subscription']}",
             {"reportQueueId": REPORTS})
-    queue = subscription["queue"]
-    database.executemany("INSERT OR REPLACE INTO endpoints VALUES (?, ?, ?)",
-                         [(event_type, name, queue) for event_type in types])
-    database.execute(  # the types of a deleted queue with this name
-        "DELETE FROM endpoints WHERE name = ? AND queue != ?", [name, queue])
+    with transaction():
+        store_types(name, subscription["queue"], types)
     print(created["standardWebhooksSecret"] if created
           else "The endpoint exists. If its secret is lost, rotate it.")
     if settings and not created:
@@ -166,30 +247,83 @@ def add(name: str, url: str, *types: str) -> None:
               f"queuectl subscriptions update {name}", file=sys.stderr)
 
 
+def set_types(name: str, *types: str) -> None:
+    queue = subscription_of(name)["queue"]
+    with transaction():
+        store_types(name, queue, [])  # a last row keeps the customer
+        database.execute("DELETE FROM patterns WHERE name = ?", [name])
+        database.execute(
+            "DELETE FROM endpoints WHERE name = ? AND type NOT NULL", [name])
+        store_types(name, queue, types)
+
+
+def assign(name: str, customer: str) -> None:
+    if not customer:
+        sys.exit("The customer must not be empty.")
+    database.execute(
+        "INSERT OR REPLACE INTO owners SELECT name, ? FROM endpoints"
+        " WHERE name = ?", [customer, name])
+
+
 def remove(name: str) -> None:
     """Safe to repeat. Without a type, the endpoint gets no more events."""
+    if name not in endpoints_of(""):
+        check_customer(name)
     database.execute("UPDATE endpoints SET type = NULL WHERE name = ?", [name])
     for queue in (name, f"{name}-dead"):
         api("DELETE", f"/queues/{queue}", ignore="queue_not_found")
     database.execute("DELETE FROM endpoints WHERE name = ?", [name])
 
 
-def send(name: str, event_type: str, event_id: str, data: str, key: str) -> str:
+def read_data(text: str) -> object:
+    try:  # an argument has at most 128 KiB
+        return json.loads(sys.stdin.read() if text == "-" else text)
+    except ValueError as error:
+        sys.exit(f"The event's data is not JSON: {error}")
+
+
+def send(name: str, event_type: str, event_id: str, data: object,
+         key: str) -> str:
     """Returns the message id, or "" if the endpoint's queue is full."""
-    body = encode(
-        {"id": event_id, "type": event_type, "data": json.loads(data)}).decode()
+    body = encode({"id": event_id, "type": event_type, "data": data}).decode()
     sent = api("POST", f"/queues/{name}/messages", {
         "body": body, "attributes": {"eventId": event_id, "type": event_type},
     }, key=key, ignore="queue_full")
     return str(sent["messages"][0]["messageId"]) if sent else ""
 
 
-def emit(event_type: str, event_id: str, data: str) -> None:
+def matches(pattern: str, event_type: str) -> bool:
+    """As a regular expression, a pattern with many * could stall all sends."""
+    first, *middle, last = pattern.split("*")
+    start, end = len(first), len(event_type) - len(last)
+    for part in middle:
+        start = event_type.find(part, start, end)
+        if start < 0:
+            return False
+        start += len(part)
+    return (start <= end and event_type.startswith(first)
+            and event_type.endswith(last))
+
+
+def endpoints_for(event_type: str) -> set[str]:
+    exact = database.execute(
+        "SELECT name FROM endpoints WHERE type = ?", [event_type])
+    patterns = database.execute("SELECT name, pattern FROM patterns")
+    return {name for (name,) in exact} | {
+        name for name, pattern in patterns if matches(pattern, event_type)}
+
+
+def endpoints_of(customer: str) -> set[str]:
+    return {name for (name,) in database.execute(
+        "SELECT name FROM endpoints LEFT JOIN owners USING (name)"
+        " WHERE coalesce(customer, name) = ?", [customer])}
+
+
+def send_to(names: set[str], event_type: str, event_id: str,
+            data: object) -> None:
     """One endpoint's error must not keep the event from the others."""
     failed = False
-    for (name,) in database.execute(
-            "SELECT name FROM endpoints WHERE type = ? ORDER BY name",
-            [event_type]).fetchall():
+    for name in sorted(names):
         try:
             message_id = send(name, event_type, event_id, data, key=event_id)
             print(name, message_id or "is full")  # if full, record it as missed
@@ -200,8 +334,29 @@ def emit(event_type: str, event_id: str, data: str) -> None:
         sys.exit("Repeat the command: stored events are not duplicated.")
 
 
-def replay(name: str, event_type: str, event_id: str, data: str) -> None:
-    message_id = send(name, event_type, event_id, data, key=uuid.uuid4().hex)
+def notify(customer: str, event_type: str, event_id: str, text: str) -> None:
+    if not customer:
+        sys.exit("The customer must not be empty.")
+    if os.environ.get("CUSTOMER", customer) != customer:
+        sys.exit(f"CUSTOMER differs from the argument {customer}. Unset it.")
+    data = read_data(text)
+    own = endpoints_of(customer)
+    if not own:
+        print(f"The customer {customer} has no endpoint.", file=sys.stderr)
+    send_to(own & endpoints_for(event_type), event_type, event_id, data)
+
+
+def emit(event_type: str, event_id: str, text: str) -> None:
+    """Only for events that every customer may read."""
+    if "CUSTOMER" in os.environ:
+        sys.exit("emit reaches every customer. Use notify, or unset CUSTOMER.")
+    data = read_data(text)
+    send_to(endpoints_for(event_type), event_type, event_id, data)
+
+
+def replay(name: str, event_type: str, event_id: str, text: str) -> None:
+    message_id = send(name, event_type, event_id, read_data(text),
+                      key=uuid.uuid4().hex)
     if not message_id:
         sys.exit(f"{name} is full")
     print(name, message_id)
@@ -265,7 +420,7 @@ def test(name: str, seconds: str = "35") -> None:
                  "Add the endpoint again, which keeps its secret and events.")
     queue = subscription["queue"]
     event_id = f"test-{uuid.uuid4()}"
-    message_id = send(name, "test", event_id, "{}", key=event_id)
+    message_id = send(name, "test", event_id, {}, key=event_id)
     if not message_id:
         sys.exit(f"{name} is full")
     report = None
@@ -287,19 +442,25 @@ def test(name: str, seconds: str = "35") -> None:
 
 if __name__ == "__main__":
     commands: dict[str, Any] = {
-        "add": add, "remove": remove, "emit": emit, "failures": failures,
+        "add": add, "types": set_types, "assign": assign, "remove": remove,
+        "notify": notify, "emit": emit, "failures": failures,
         "resend": resend, "replay": replay, "attempts": attempts, "test": test}
     try:
         command, arguments = commands[sys.argv[1]], sys.argv[2:]
         inspect.signature(command).bind(*arguments)
     except (LookupError, TypeError):
         sys.exit(__doc__)
+    if os.environ.get("CUSTOMER") == "":
+        sys.exit("CUSTOMER is empty. Set it to a customer, or unset it.")
+    if os.environ.get("SETTINGS") and command is not add:
+        print("SETTINGS was not applied. Only add uses it.", file=sys.stderr)
     database = open_database()
-    if command not in (add, emit) and not is_endpoint(arguments[0]):
-        sys.exit(f"There is no endpoint {arguments[0]}.")
+    if command not in (add, notify, emit):
+        if not is_endpoint(arguments[0]):
+            sys.exit(f"There is no endpoint {arguments[0]}.")
+        if command is not remove:  # which a customer must be able to repeat
+            check_customer(arguments[0])
     try:
-        if command in (emit, replay) and arguments[-1] == "-":
-            arguments[-1] = sys.stdin.read()  # an argument has at most 128 KiB
         command(*arguments)
     except (OSError, ValueError) as error:
         sys.exit(str(error))
