@@ -1,7 +1,8 @@
 #!/usr/bin/perl
 
-# Workers' check-ins and the places of debounced jobs, which last for minutes and so need a
-# stopped clock. One version stores them. The other uses them after a Redis restart, or beside it.
+# Workers' check-ins, the places of debounced jobs and the turns that their groups have missed.
+# These last for minutes, and so need a stopped clock. One version stores them. The other uses
+# them after a Redis restart, or beside it.
 
 use strict;
 use warnings;
@@ -49,12 +50,37 @@ sub debounced_jobs {
     }, sub {
         my @jobs = $queue->drain;
 
-        # With groups or priorities, the order depends on the version.
+        # With groups or priorities, 0.7.0 ignores the places.
 
-        @jobs = sort { $a->{body} cmp $b->{body} } @jobs if %options;
+        @jobs = sort { $a->{body} cmp $b->{body} } @jobs if %options && !release_at_least('0.8.0');
         is(bodies(@jobs), 'a b2 later', 'each runs once, with its latest body');
         $queue->ack(@jobs);
         is($queue->counts, '0 0 0', 'and none is left');
+    };
+}
+
+# The group "a" is empty while its job is debounced, and the others take their turns.
+
+sub queue_with_missed_turn {
+    my $queue = queue(maxInFlightPerGroup => 1);
+
+    $queue->send({ key => 'a', groupId => 'a', body => 'first' });
+    $clock->advance(70);
+    $queue->send({ key => 'a', groupId => 'a', body => 'debounced', delaySeconds => 600 });
+    $queue->send(map { +{ groupId => $_, body => $_ } } (qw/b c/) x 3);
+    $queue->ack($queue->receive(maxMessages => 2)) for 1, 2;
+
+    return $queue;
+}
+
+sub missed_turns {
+    my ($replaced, $due) = map { queue_with_missed_turn() } 1, 2;
+
+    return sub {
+        $replaced->send({ key => 'a', groupId => 'a', body => 'replacement' });
+        is(bodies($replaced->receive), 'replacement', 'a replacement gets the turn back');
+    }, sub {
+        is(bodies($due->receive), 'debounced', 'a job that is due gets the turn back');
     };
 }
 
@@ -93,6 +119,7 @@ for my $versions ([qw/release current/], [qw/current release/]) {
         $site->route_to($writer);
 
         my %checks = (
+            release_at_least('0.8.0') ? ('missed turns' => [missed_turns()]) : (),
             'debounced jobs' => [debounced_jobs({})],
             'debounced jobs in a group' => [debounced_jobs({ fairGroups => \1 }, groupId => 'g')],
             'debounced jobs with a priority' => [debounced_jobs({ priorities => \1 }, priority => 5)],

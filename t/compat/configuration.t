@@ -331,6 +331,26 @@ server {
 }
 END
 
+if (release_at_least('0.8.0')) {
+    $complete .= <<'END';
+queues_spool /var/lib/nginx/spool max_size=2g min_free=5g;
+queues_redis_accept spool_waiting spool_failing spool_rejected;
+
+server {
+    listen 127.0.0.1:8085;
+    queues_spool off;
+
+    location = /inbox { queues_enqueue acme/shop/inbox; queues_spool off; }
+}
+END
+
+    loads_in_http('queen.conf with a spool', <<'END' . released('docs/examples/queen.conf'));
+queues_redis 127.0.0.1:6379;
+queues_secret_file /etc/nginx/queues.secret;
+queues_spool spool;
+END
+}
+
 loads_in_http('a cluster', <<'END');
 queues_redis 127.0.0.1:7000 127.0.0.1:7001;
 queues_redis_mode cluster;

@@ -106,6 +106,17 @@ END
 
 $features{http} .= "queues_signature outgoing hmac header=X-Mac;\n" if release_at_least('0.6.0');
 
+if (release_at_least('0.8.0')) {
+    $features{http} .= <<'END';
+queues_queue acme/shop/carried-standard;
+queues_queue acme/shop/carried-fifo fifo;
+END
+    $features{server} .= <<'END';
+location = /carried-standard { queues_enqueue acme/shop/carried-standard request reply=5m reply_ttl=1h; }
+location = /carried-fifo { queues_enqueue acme/shop/carried-fifo request reply=5m reply_ttl=1h group_id=$arg_group; }
+END
+}
+
 my $site = NgxQueues::Release->new(redis => { aof => 1 }, acl => release_at_least('0.4.0'),
                                    $first_release ? () : %features);
 my $release = $site->server;
@@ -1189,9 +1200,63 @@ $since_0_7{'acknowledged-statuses'} = sub {
 
 %scenarios = (%scenarios, %since_0_7) if release_at_least('0.7.0');
 
+my %since_0_8;
+
+# A receive that carries a result for the job. Returns that result's outcome, and the next jobs.
+
+sub receive_with_result {
+    my ($path, $job, $result) = @_;
+    my $response = expect($client->post("$path/messages/receive", {
+        visibilityTimeoutSeconds => 3600,
+        reply => [ { receiptHandle => $job->{receiptHandle}, status => 200, body => $result } ] }), 200);
+
+    return ($response->{ackResults}[0]{error} // 'ok', @{ $response->{messages} });
+}
+
+$since_0_8{'carried-results'} = sub {
+    my $queue = queue(finishedRetentionSeconds => 3600);
+    my @ids = $queue->send(qw/finished running next/);
+    my ($finished) = $queue->receive;
+    my (undef, $running) = receive_with_result($queue->path, $finished, "first \x{20ac}");
+
+    view(map { $queue->path("/messages$_") } '?state=finished', "/$ids[0]");
+
+    return sub {
+        my ($outcome, @next) = receive_with_result($queue->path, $running, 'second');
+
+        is("$outcome " . bodies(@next), 'ok next', "a receive carries the running job's result");
+        is((receive_with_result($queue->path, $finished, 'repeated'))[0], 'receipt_handle_stale',
+           'a repeated one is stale');
+        is(bodies(map { $queue->get("/messages/$_")->{json}{reply} } @ids[0, 1]), "first \x{20ac} second",
+           'both jobs have their results');
+    };
+};
+
+for my $name (qw/carried-standard carried-fifo/) {
+    $since_0_8{"$name-replies"} = sub {
+        my $path = "$project/queues/$name";
+
+        NgxQueues::Enqueue::queue($client, $name);
+
+        my %urls = map { $_ => reply_url("/$name?group=$_", $_) } qw/stored held/;
+        my %held = map { $_->{body} => $_ } take($client, $name, 2);
+
+        receive_with_result($path, $held{stored}, 're: stored');
+
+        return sub {
+            receive_with_result($path, $held{held}, 're: held');
+            is(summary($client->get($urls{$_}, %async)), "200 re: $_", "the $_ request has its reply")
+                for qw/stored held/;
+            ok(is_empty($name), 'the replies acknowledge');
+        };
+    };
+}
+
+%scenarios = (%scenarios, %since_0_8) if release_at_least('0.8.0');
+
 sub run_scenarios {
     my ($round, $writer, $get_reader) = @_;
-    my $declared = qr/^(?:inbox|verified|events|archive|render|jobs)$/;
+    my $declared = qr/^(?:inbox|verified|events|archive|render|jobs|carried-\w+)$/;
 
     %views = ();
     $release_wrote = defined $writer->{module};

@@ -275,6 +275,17 @@ queues delete named --yes
 END
 }
 
+push @script, split /\n/, <<'END' if release_at_least('0.8.0');
+queues create prefixed
+queues send prefixed hello
+queues peek prefixed
+queues messages search prefixed hello
+queues receive prefixed --visibility-timeout 1h
+queues ack HANDLE
+queues subscriptions create prefixed --url https://hooks.example.com/prefixed --paused
+queues delete prefixed --yes
+END
+
 sub run_script {
     my ($node, $version) = @_;
     my $queuectl = $site->queuectl($node, $version);

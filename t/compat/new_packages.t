@@ -20,6 +20,7 @@ local $ENV{SERVER_RELEASE} = release_version();
 local $NgxQueues::Relay::UNSEEN = !release_at_least('0.7.0') && qr/"stack":|"attempted":false[^}]*"reason":/;
 
 subtest $_, \&run_file, $_ for @SCENARIO_FILES, qw{t/packages/options.t t/packages/polls.t},
-    release_at_least('0.7.0') ? qw{t/packages/sends.t t/packages/deploys.t t/packages/bullmq.t} : ();
+    release_at_least('0.7.0') ? qw{t/packages/sends.t t/packages/deploys.t t/packages/bullmq.t} : (),
+    release_at_least('0.8.0') ? 't/packages/results.t' : ();
 
 done_testing;

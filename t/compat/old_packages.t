@@ -15,6 +15,7 @@ plan skip_all => 'the release has no packages' if !release_at_least('0.6.0');
 local $NgxQueues::Packages::TREE = release_dir();
 
 subtest $_, \&run_file, $_ for @SCENARIO_FILES,
-    release_at_least('0.7.0') ? map { "t/packages/$_.t" } qw/options polls sends deploys/ : ();
+    map { "t/packages/$_.t" } release_at_least('0.7.0') ? qw/options polls sends deploys/ : (),
+                              release_at_least('0.8.0') ? qw/results bullmq/ : ();
 
 done_testing;

@@ -44,9 +44,9 @@ like($output, qr/^\Q$_->{text}\E/m, "line $_->{line} shows their output")
     for grep { $_->{kind} eq 'text' } @blocks;
 like($output, qr/PermanentError: the address no longer exists/, 'the failing handler runs');
 
-# The page of an earlier release postpones without a limit.
+# The pages of 0.6.0 and 0.7.0 postpone without a limit.
 
-if ($NgxQueues::Packages::PAGES eq 'docs/jobs') {
+if ($NgxQueues::Packages::PAGES !~ /release-0\.[67]\./) {
     script_ok('a 429 postpones only a job that is less than an hour old', $home, <<'END');
 . run/env; cd shop
 .venv/bin/python - "$QUEUES_URL/busy" <<'PYTHON'

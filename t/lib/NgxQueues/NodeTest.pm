@@ -10,6 +10,7 @@ use warnings;
 use Exporter 'import';
 use Test::More ();
 
+use NgxQueues::Packages ();
 use NgxQueues::Process qw/reap slurp spawn temp_dir/;
 use NgxQueues::Seed 'seed';
 
@@ -25,7 +26,7 @@ sub node_test_ok {
     my %env = (QUEUES_URL => $server->url, QUEUES_KEY => $server->key, QUEUES_PROJECT => 'o/p',
                TMPDIR => $dir, NODE_PATH => $dir, NGINX_PID => $server->pid, SEED => seed());
 
-    symlink "$top/src/clients/node", "$dir/ngx-queues" or die "symlink: $!\n";
+    symlink "$NgxQueues::Packages::TREE/src/clients/node", "$dir/ngx-queues" or die "symlink: $!\n";
 
     my $pid = spawn({ out => "$dir/out", env => \%env }, 'node', '--test-reporter=tap',
                     "$top/t/packages/$name.mjs");

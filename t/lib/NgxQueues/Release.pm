@@ -26,7 +26,7 @@ use NgxQueues::Cli;
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 
 our @EXPORT_OK = qw/release_dir release_module release_version release_at_least
-                    release_acl run_against run_file differences/;
+                    release_acl with_release_acl run_against run_file differences/;
 
 my $release_version = '0.1.0';
 
@@ -56,6 +56,20 @@ sub release_acl {
     return split ' ', $rules;
 }
 
+# Adds that user to the options of an NgxQueues::Server and its Redis.
+
+sub with_release_acl {
+    my (%options) = @_;
+
+    my $file = temp_dir() . '/password';
+
+    spurt($file, "sesame\n", oct 600);
+    push @{ $options{redis}{config} }, qw/--user queues on >sesame/, release_acl();
+    $options{http} .= "queues_redis_user queues; queues_redis_password_file $file;\n";
+
+    return %options;
+}
+
 # Runs the file in t/compat that has the name of the calling test.
 
 sub run_against {
@@ -79,13 +93,7 @@ sub run_file {
 sub new {
     my ($class, %options) = @_;
 
-    if (delete $options{acl}) {
-        my $file = temp_dir() . '/password';
-
-        spurt($file, "sesame\n", oct 600);
-        push @{ $options{redis}{config} }, qw/--user queues on >sesame/, release_acl();
-        $options{http} .= "queues_redis_user queues; queues_redis_password_file $file;\n";
-    }
+    %options = with_release_acl(%options) if delete $options{acl};
 
     return $class->SUPER::new(
         module => release_module(),

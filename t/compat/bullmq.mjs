@@ -1,0 +1,121 @@
+// During a rollout, one version of the BullMQ switch stores jobs and schedulers, and the other uses them.
+
+import assert from "node:assert/strict"
+import { randomUUID } from "node:crypto"
+import { symlinkSync } from "node:fs"
+import { dirname } from "node:path"
+import { describe, it } from "node:test"
+import { BULLMQ, HOUR, dataOf, event, fail, gate, ours, pick, proxied } from "../packages/bullmq/helpers.mjs"
+import { Queue as PackageQueue, require } from "../packages/node/helpers.mjs"
+
+const { NODE_PATH, RELEASE_DIR } = process.env
+const YEARLY = { pattern: "0 3 29 2 *", tz: "Europe/Berlin" }
+
+symlinkSync(dirname(require.resolve(`${BULLMQ}/package.json`)), `${NODE_PATH}/bullmq-original`)
+
+// An application that upgrades the package keeps its copy of the folder bullmq-switch.
+const current = require(`${RELEASE_DIR}/docs/examples/bullmq-switch`)
+const release = require(`${RELEASE_DIR}/src/clients/node/bullmq`)
+
+it("the release's folder loads the current package", () => {
+  assert.deepEqual(pick(current, "Queue Worker settings"), pick(ours, "Queue Worker settings"))
+  assert.notEqual(current.Queue, release.Queue)
+})
+
+/** Opens a queue in each of the libraries. The objects are closed after the test. */
+function share(test, libraries, settings) {
+  const name = randomUUID()
+  const keep = (object) => { test.after(() => object.close()); return object }
+  return libraries.map((library) => {
+    library.settings[name] = settings
+    const open = () => keep(new library.Queue(name))
+    return { open, queue: open(), work: (processor) => keep(new library.Worker(name, processor)) }
+  })
+}
+
+for (const [title, ...libraries] of [["release to current", release, current], ["current to release", current, release]]) {
+  describe(title, () => {
+    it("names lead to the same queues", async () => {
+      for (const [name, prefix] of [["mail", "{shop}"], ["a.b"], ["x".repeat(200)]]) {
+        const [queue, other] = libraries.map(({ Queue }) => new Queue(name, { prefix }))
+        assert.equal(await other.getJobState((await queue.add("a")).id), "waiting", name)
+      }
+    })
+
+    it("a job keeps its id, data and options", async (test) => {
+      const [{ queue }, { queue: other }] = share(test, libraries, { priorities: true })
+      const opts = { jobId: "zoë", attempts: 3, backoff: { type: "exponential", delay: 5000 }, delay: HOUR, priority: 2, removeOnFail: true }
+      await queue.add("welcome", { to: "€" }, opts)
+      assert.deepEqual(pick(await other.getJob("zoë"), "id name data opts"), { id: "zoë", name: "welcome", data: { to: "€" }, opts })
+      assert.deepEqual([await other.remove("zoë"), await queue.count()], [1, 0])
+    })
+
+    it("ids deduplicate", async (test) => {
+      const [{ queue }, { queue: other }] = share(test, libraries)
+      for (const [each, data] of [[queue, "first"], [other, "second"]]) {
+        await each.addBulk([{ jobId: "j" }, { deduplication: { id: "d" } }].map((opts) => ({ name: "a", data, opts })))
+      }
+      assert.deepEqual(dataOf(await other.getWaiting()), ["first", "first"])
+    })
+
+    it("priorities have the same levels", async (test) => {
+      const [{ queue }, { queue: other, work }] = share(test, libraries, { priorities: true })
+      const priorities = [1001, 1000, 100, 50, 10, 5, 3, 2, 1, 0]
+      const order = []
+      for (const priority of priorities) for (const each of [queue, other]) await each.add("a", priority, { priority })
+      await event(work(async ({ data }) => order.push(data)), "completed", 2 * priorities.length)
+      assert.deepEqual(order, priorities.reverse().flatMap((priority) => [priority, priority]))
+    })
+
+    it("attempts continue, and a result is stored", async (test) => {
+      const [{ queue, work }, { work: workOther }] = share(test, libraries, { finishedRetentionSeconds: 600 })
+      const { id } = await queue.add("a", 1, { attempts: 2, backoff: HOUR })
+      const first = work(fail)
+      await event(first, "failed")
+      await first.close()
+      await new PackageQueue(queue.name).request("POST", "/messages/run-now", {})
+      const second = workOther(async ({ attemptsMade }) => ({ attemptsMade }))
+      await event(second, "completed")
+      await second.close()
+      assert.deepEqual((await queue.getJob(id)).returnvalue, { attemptsMade: 1 })
+    })
+
+    it("a failed job is listed and retried", async (test) => {
+      const [{ queue, work }, { queue: other }] = share(test, libraries)
+      await queue.add("a", 1, { jobId: "j" })
+      const worker = work(fail)
+      await event(worker, "failed")
+      await worker.close()
+      const [job] = await other.getFailed()
+      assert.deepEqual(pick(job, "id failedReason attemptsMade"), { id: "j", failedReason: "busy", attemptsMade: 1 })
+      await job.retry()
+      assert.deepEqual([await queue.getJobState("j"), await queue.getFailedCount()], ["waiting", 0])
+    })
+
+    it("a job scheduler is listed, replaced and removed", async (test) => {
+      const [{ queue }, { queue: other }] = share(test, libraries)
+      const template = { name: "report", data: { year: 1 }, opts: { attempts: 2 } }
+      await queue.upsertJobScheduler("leap.day", YEARLY, template)
+      assert.deepEqual(await other.getJobSchedulers(), await queue.getJobSchedulers())
+      await other.upsertJobScheduler("leap.day", { ...YEARLY, tz: "UTC" }, template)
+      assert.deepEqual((await queue.getJobSchedulers()).map(({ key, tz }) => [key, tz]), [["leap.day", "UTC"]])
+      assert.deepEqual([await queue.removeJobScheduler("leap.day"), await other.getJobSchedulers()], [true, []])
+    })
+
+    it("they do not edit the job schedulers together", async (test) => {
+      const [{ open }, { open: openOther, queue: other }] = share(test, libraries)
+      const [editing, checkedOut] = [gate(), gate()]
+      const slow = await proxied(open, /^PATCH/, async ({ body }, forward) => {
+        if (JSON.parse(body).schedules) await Promise.all([editing.open(), checkedOut])
+        return forward()
+      })
+      const fast = await proxied(openOther, /^POST .*workers$/, async ({ body }, forward) => {
+        const response = await forward()
+        if (JSON.parse(body).state === "stopped") checkedOut.open()
+        return response
+      })
+      await Promise.all([slow.upsertJobScheduler("a", YEARLY), editing.then(() => fast.upsertJobScheduler("b", YEARLY))])
+      assert.deepEqual((await other.getJobSchedulers()).map(({ key }) => key).sort(), ["a", "b"])
+    })
+  })
+}
