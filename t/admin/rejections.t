@@ -28,7 +28,6 @@ my $server = NgxQueues::Server->new(workers => 2,
 $sqs{http}
 queues_history off;
 queues_signature token token secret_file=$dir/token header=X-Token;
-queues_queue o/p/inbox;
 queues_queue o/p/small max_message_size=1k;
 queues_gate o/p/app max_concurrency=1 max_waiting=1;
 queues_gate o/p/slow max_concurrency=3;
@@ -53,6 +52,9 @@ location = /broken { return 500; }
 END
 my $client = $server->client;
 
+# Workers would keep reading a declared queue.
+my $inbox = NgxQueues::Queue->new($server, name => 'inbox');
+
 sub problems {
     my ($path) = @_;
 
@@ -71,6 +73,15 @@ sub webhooks {
 
     return map { $client->post('/inbox', $body // 'x', close => 1,
                                headers => { 'X-Token' => $token }) } 1 .. $count;
+}
+
+# The number of these calls depends on the elapsed time.
+
+sub is_periodic {
+    my ($call) = @_;
+
+    return $call->{name} eq 'queue_get' ? $call->{args}[0] eq 'nsmall'
+        : $call->{name} =~ /^(?:check_commands|gate_sync|maintain|project_due|project_note|settings_compare)\z/;
 }
 
 my $sqs = NgxQueues::Sqs->new($server, protocol => 'query');
@@ -121,11 +132,12 @@ subtest 'an inbox' => sub {
     webhooks(5, undef, 'x' x 2000);
     $client->get('/inbox');
     is(problems('queues/inbox'), '', 'and not once it works');
+    $inbox->ack($inbox->receive);       # a waiting message becomes a problem in time
 
     my $calls = NgxQueues::Calls->new($server->redis);
 
     webhooks(169, 'outdated');
-    cmp_ok(scalar(() = $calls->seen), '<', 169, 'a rejection makes no Redis call');
+    cmp_ok(scalar(grep { !is_periodic($_) } $calls->seen), '<', 169, 'a rejection makes no Redis call');
     $server->reload;
     like(problems('queues/inbox'), qr/^signatures_rejected: 169 of the last 169 .* no secret/,
          'all workers count, also through a reload');
