@@ -13,6 +13,8 @@ local Limits = require('queue.limits')
 local new_list, find, rep = Lib.new_list, string.find, string.rep
 local concat = table.concat
 
+local BATCHED = 4               -- in State.read()'s fields: messages in flight in batches
+
 
 -- Returns how many ids text has, or nothing if it is malformed.
 local function count_ids(text)
@@ -58,7 +60,7 @@ local function ack_queue(receipts, now, results, queue, fields, cutoff)
         local state = State.parse(fields)
         local woke = AckStandard.ack(queue, state, receipts, cutoff, results)
 
-        fields[4] = Lib.text(state.batched)
+        fields[BATCHED] = Lib.text(state.batched)
 
         return woke
     end
@@ -68,7 +70,7 @@ end
 -- Acknowledges one message of a queue that Ack.open() has returned.  Returns its result, and
 -- whether queue and fields are outdated.  The optional record replaces Finished.record().
 function Ack.ack_one(queue, fields, cutoff, token, id, record)
-    if fields[4] == '0' and not queue.fifo then
+    if fields[BATCHED] == '0' and not queue.fifo then
         return AckStandard.ack_single(queue, token, id, cutoff, record)
     end
 
@@ -137,7 +139,7 @@ local function ack_batches(queue, fields, requests)
         return false
     end
 
-    fields[4] = Lib.text(state.batched)
+    fields[BATCHED] = Lib.text(state.batched)
 
     for index = 1, #requests do
         requests[index].reply = rep('1', count_of[tokens[index]])
@@ -173,18 +175,16 @@ local function ack_together(root, requests, first, known_queue, known_fields)
                                            known_fields)
     local has_several, is_outdated = find(request[4], ' ', 1, true), false
 
-    if first == 1 and queue and not queue.fifo then
-        if has_several then
-            if not (cutoff or queue.keeps_finished) and ack_batches(queue, fields, requests) then
-                return #requests, false
-            end
+    if queue and not (requests[2] or has_several) and request[4] ~= '' then
+        request.reply, is_outdated = Ack.ack_one(queue, fields, cutoff, request[3], request[4])
 
-        elseif not requests[2] and fields[4] == '0' and request[4] ~= '' then
-            request.reply, is_outdated = AckStandard.ack_single(
-                queue, request[3], request[4], cutoff)
+        return 1, is_outdated
+    end
 
-            return 1, is_outdated
-        end
+    if queue and first == 1 and has_several and not (queue.fifo or cutoff or queue.keeps_finished)
+        and ack_batches(queue, fields, requests)
+    then
+        return #requests, false
     end
 
     local results = new_list(#requests * (has_several and 10 or 1))
