@@ -37,7 +37,6 @@ end
 -- Replaces Delivery.finish().
 local function finish(text, root, delivery, failed, now)
     local queue = Receipt.open(root, delivery.q, delivery.gen, now)
-    local acknowledged = 0
 
     if not queue then
         return 0
@@ -47,16 +46,13 @@ local function finish(text, root, delivery, failed, now)
         text = StoredReply.TOO_LARGE
     end
 
-    ReplyCalls.settle(queue, failed[1] and failed[1].text or delivery.ok, text,
-                      function()
-        if failed[1] then
-            return reject(queue, delivery, failed[1].text, now)
-        end
+    local rejected = failed[1] and failed[1].text
+    local message = ReplyCalls.read_message(queue, rejected or delivery.ok)
+    local acknowledged = rejected and 0 or Delivery.finish(root, delivery, failed, now)
 
-        acknowledged = Delivery.finish(root, delivery, failed, now)
-
-        return acknowledged == 1
-    end)
+    if acknowledged == 1 or rejected and reject(queue, delivery, rejected, now) then
+        ReplyCalls.store_reply(queue.root, message, text)
+    end
 
     return acknowledged
 end

@@ -108,7 +108,7 @@ end
 
 
 -- Stores text as the reply to a message that has left its queue, if it asks for one.
-local function store_reply(root, message, text)
+function ReplyCalls.store_reply(root, message, text)
     if message and message.tag then
         local queue_id, generation = match(message.origin, '^([^,]*),([^,]*)')
         local _, first = Report.attempt(Keys.load_plan, root, queue_id)
@@ -117,21 +117,6 @@ local function store_reply(root, message, text)
             StoredReply.store(first, message.origin, message.tag, message.ttl, text)
         end
     end
-end
-
-
--- Calls remove().  If that returns true, the message at the place has left the
--- queue, and text becomes its reply if it asks for one.
-function ReplyCalls.settle(queue, place, text, remove)
-    local message = ReplyCalls.read_message(queue, place)
-
-    if not remove() then
-        return false
-    end
-
-    store_reply(queue.root, message, text)
-
-    return true
 end
 
 
@@ -157,7 +142,7 @@ local function acknowledge(finished, token, place, text, queue, fields, cutoff)
     end)
 
     if result == DONE then
-        store_reply(queue.root, message, text)
+        ReplyCalls.store_reply(queue.root, message, text)
     end
 
     return result, is_outdated
