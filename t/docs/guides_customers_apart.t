@@ -176,6 +176,8 @@ story "another customer's endpoint" => sub {
          'its own customer gets the unchanged backlog');
     is(sender('failures initech'), '', 'which is not listed for the other');
     like(sender("resend initech $id"), qr/^failed: .* is neither/, 'nor resent');
+    like(sender(['add', 'eu', url('other')]), qr/^failed: eu belongs to globex/,
+         'a new customer of that name is not told to change its URL');
     like(sender(['add', 'eu', url('eu')]), qr/^The endpoint exists/, 'add is repeated without CUSTOMER');
     is(reached(sender('notify globex paid evt-3 1')), 'eu', 'and keeps the customer');
 };
@@ -189,6 +191,7 @@ story 'bad input' => sub {
 
     for (['emit paid a 1', 'emit reaches every customer', CUSTOMER => 'globex'],
          ['notify globex paid a 1', 'CUSTOMER differs', CUSTOMER => 'hooli'],
+         ['assign globex hooli', 'CUSTOMER differs', CUSTOMER => 'globex'],
          [$add, 'CUSTOMER is empty', CUSTOMER => ''],
          [$add, 'SETTINGS has another', SETTINGS => "$dir/queue.json"],
          [$add, 'SETTINGS has another', SETTINGS => "$dir/url.json"],

@@ -120,7 +120,7 @@ def customer_of(name: str) -> str:
         " LEFT JOIN owners USING (name) WHERE name = ?", [name]).fetchone()
     if not row or not row[0]:
         sys.exit(f"{name} is being removed. Repeat its removal, "
-                 "or assign it to its customer to keep it.")
+                 "or assign it to its customer and repeat its add.")
     return str(row[0])
 
 
@@ -212,10 +212,11 @@ def add(name: str, url: str, *types: str) -> None:
     if not is_endpoint(name):
         reserve(name)
     check_customer(name)
-    if (customer_of(name) != os.environ.get("CUSTOMER", name)
-            and not find_subscription(name)):  # or any URL would get its events
-        sys.exit(f"{name} belongs to {customer_of(name)}. "
-                 "Set CUSTOMER, or choose another name.")
+    if customer_of(name) != os.environ.get("CUSTOMER", name):
+        existing = find_subscription(name)
+        if not existing or existing["target"].get("url") != url:
+            sys.exit(f"{name} belongs to {customer_of(name)}. "
+                     "Set CUSTOMER, or choose another name.")
     create_queue(f"{name}-dead", retentionSeconds=14 * DAY)
     create_queue(name, maxBacklog=MAX_BACKLOG, retentionSeconds=7 * DAY,
                  maxMessageBytes=MAX_EVENT_BYTES,
@@ -257,9 +258,15 @@ def set_types(name: str, *types: str) -> None:
         store_types(name, queue, types)
 
 
-def assign(name: str, customer: str) -> None:
+def check_argument(customer: str) -> None:
     if not customer:
         sys.exit("The customer must not be empty.")
+    if os.environ.get("CUSTOMER", customer) != customer:
+        sys.exit(f"CUSTOMER differs from the argument {customer}. Unset it.")
+
+
+def assign(name: str, customer: str) -> None:
+    check_argument(customer)
     database.execute(
         "INSERT OR REPLACE INTO owners SELECT name, ? FROM endpoints"
         " WHERE name = ?", [customer, name])
@@ -335,10 +342,7 @@ def send_to(names: set[str], event_type: str, event_id: str,
 
 
 def notify(customer: str, event_type: str, event_id: str, text: str) -> None:
-    if not customer:
-        sys.exit("The customer must not be empty.")
-    if os.environ.get("CUSTOMER", customer) != customer:
-        sys.exit(f"CUSTOMER differs from the argument {customer}. Unset it.")
+    check_argument(customer)
     data = read_data(text)
     own = endpoints_of(customer)
     if not own:
