@@ -11,7 +11,7 @@ use NgxQueues::Process 'spurt';
 use Chart;
 use Figures ();
 
-my @WORKLOADS = qw/peers.* halfload jobssizing jobscalls package.* fifoone enqueue inbox
+my @WORKLOADS = qw/peers.* halfload jobssizing jobscalls package.* fifoone guide enqueue inbox
                    reply.* gates packed.* fifo delayed dead late wake push pushfair
                    pushidle.* pushmany queenpush queenpop pubsub.* sqs largest/;
 
