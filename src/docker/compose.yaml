@@ -60,7 +60,7 @@ services:
   redis:
     image: redis:8
     command: >
-      redis-server --appendonly yes --appendfsync everysec --save ""
+      redis-server --appendonly yes --appendfsync ${REDIS_APPENDFSYNC:-always} --save ""
       --maxmemory ${REDIS_MAXMEMORY:-1gb} --maxmemory-policy noeviction
       --auto-aof-rewrite-min-size 256mb --lazyfree-lazy-expire yes
       --lazyfree-lazy-server-del yes --lazyfree-lazy-user-del yes

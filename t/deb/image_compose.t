@@ -127,6 +127,16 @@ sub published {
 
 is(published(), '127.0.0.1:8080:8080 127.0.0.1:9324:9324',
    'HTTP and SQS are published on loopback');
+like("@{ $services{redis}{command} }", qr/--appendfsync always /, 'Redis syncs each write');
+
+{
+    local $ENV{REDIS_APPENDFSYNC} = 'everysec';
+
+    my %changed = compose_services();
+
+    like("@{ $changed{redis}{command} }", qr/--appendfsync everysec /, 'unless a variable changes that');
+}
+
 is($services{shell}{network_mode}, 'service:queues', "the shell has the broker's network");
 
 # The volume is from a setup without SQS, and has a second key.
