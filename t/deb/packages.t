@@ -169,8 +169,8 @@ like(sh('queuectl --version'), qr/^queuectl \Q$version\E /, 'queuectl');
 
 # the setup for the guides, whose commands t/docs/guides_packaged.t runs
 
-my ($keys, $redis_settings, $doctor) =
-    map { block('docs/deploy.md', $_) } qr/keys create admin/, qr/appendonly/, qr/doctor/;
+my ($keys, $doctor) = map { block('docs/deploy.md', $_) } qr/keys create admin/, qr/doctor/;
+my $redis_settings = block('docs/operate/redis.md', qr/appendonly/);
 
 sh("set -e; $keys");
 sh(join ' && ', lines('Follow the guides', 0));
@@ -184,7 +184,7 @@ is($root->run($doctor) >> 8, 1, "doctor rejects Debian's redis.conf");
 my $advice = $root->out;
 
 is(join(' ', $advice =~ /^(?:warn|error): (\w+)/mg), 'no_aof no_maxmemory',
-   'for the settings that deploy.md changes');
+   'for the settings that redis.md changes');
 like($advice, qr/"\Q$_\E/i, "the page follows its advice: $_")
     for $redis_settings =~ /^ *redis-cli (config [a-z ]*[a-z])/mg;
 like(sh("set -e; $redis_settings$doctor"), qr/^No problems found\.\n\z/m,

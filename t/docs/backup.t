@@ -48,6 +48,16 @@ sub backup {
     } }, "$top/docs/examples/systemd/queues-backup", $backups, 2), 60);
 }
 
+# The page's commands, with its replacements for Debian's main Redis. t/deb/deploy.t
+# runs them as printed.
+
+sub step {
+    my ($pattern) = @_;
+
+    return block('docs/operate/backup.md', $pattern)
+        =~ s/redis-server\@queues/redis-server/gr =~ s/redis-queues/redis/gr;
+}
+
 # a call, again while Redis is being found
 
 sub call {
@@ -127,8 +137,7 @@ for my $way (qw/snapshot file/) {
         is((stat glob "$backups/*.rdb")[2] & 077, 0, 'for its owner alone');
 
     } else {
-        $e->script('a copy of the file',
-                   block('docs/operate/backup.md', qr/auto-aof-rewrite-percentage 0/));
+        $e->script('a copy of the file', step(qr/auto-aof-rewrite-percentage 0/));
         like($e->redis_cli('redis', qw/CONFIG GET auto-aof-rewrite-percentage/),
              qr/\b100\b/, 'rewrites go on');
     }
@@ -145,11 +154,10 @@ for my $way (qw/snapshot file/) {
     if ($way eq 'snapshot') {
         is(scalar(() = glob "$backlog/acme/shop/*/*"), 1, 'one message is on disk');
         remove_tree($backlog);
-        $e->script('restore the directory', block('docs/operate/backup.md', qr/\.backlog/));
+        $e->script('restore the directory', step(qr/\.backlog/));
     }
 
-    $e->script("restore a $way", block('docs/operate/backup.md', $way eq 'snapshot'
-        ? qr/appendonly no/ : qr{^cp -a .*appendonlydir /var/lib/redis/}m));
+    $e->script("restore a $way", step($way eq 'snapshot' ? qr/dump\.rdb/ : qr/\.manifest/));
     $e->nginx_start('nginx') if $way eq 'snapshot';
 
     is(bodies("packed-$way"), $packed, 'the message on disk is intact');
@@ -181,8 +189,6 @@ sub queuectl {
                              . "QUEUES_KEY=\$KEY\n$commands");
 }
 
-sub step { return block('docs/operate/backup.md', $_[0]) }
-
 for my $lost (qw/directory redis both/) {
     my $queue = "lost-$lost";
     my ($saved, $later) = map { $_ x 600 } qw/s l/;
@@ -197,7 +203,6 @@ for my $lost (qw/directory redis both/) {
         or diag(slurp("$e->{dir}/backup.out"));
     call("queues/$queue/messages", qq({"body":"$later"}));
 
-    remove_tree("$e->{dir}/var/lib/redis.lost");
     $e->kill('redis') if $lost ne 'directory';
 
     if ($lost ne 'redis') {
@@ -205,7 +210,7 @@ for my $lost (qw/directory redis both/) {
         $e->script('restore the directory', step(qr/\.backlog/));
     }
 
-    $e->script('restore Redis', step(qr/appendonly no/)) if $lost ne 'directory';
+    $e->script('restore Redis', step(qr/dump\.rdb/)) if $lost ne 'directory';
     $e->nginx_start('nginx') if $lost ne 'redis';
     queuectl('finish the restore', step(qr/backlog adopt/));
 
@@ -220,6 +225,19 @@ for my $lost (qw/directory redis both/) {
              "queuectl --project acme/shop queues delete $queue --yes\n"
              . "queuectl --project acme/shop queues delete $queue-dead --yes\n");
 }
+
+# Without a backup, a restore must not leave an empty Redis.
+
+call('queues', '{"name":"kept"}');
+call('queues/kept/messages', '{"body":"kept"}');
+
+for my $pattern (qr/dump\.rdb/, qr/\.manifest/) {
+    my $restore = step($pattern) =~ s{/var/backups/queues}{/var/backups/none}gr;
+
+    like($e->script('restore nothing', "set +e\n$restore"), qr/No such file/, 'the backup is missing');
+}
+
+is(bodies('kept'), 'kept', 'and Redis is unchanged');
 
 # old copies go
 
@@ -239,6 +257,9 @@ is(join(' ', uniq map { (stat)[3] } glob "$backups/*.backlog/acme/shop/*/*"), '2
 isnt(backup("$e->{dir}/slow.out", BACKLOG_KEEP => 0), 0, 'a backup that outlasts keep fails');
 like(slurp("$e->{dir}/slow.out"), qr/longer than BACKLOG_KEEP/, 'with the cause');
 is_deeply([glob "$backups/*.rdb*"], \@left, 'and replaces no good one');
+
+isnt(backup("$e->{dir}/down.out", REDIS_SOCKET => "$e->{dir}/none"), 0, 'so does one without Redis');
+like(slurp("$e->{dir}/down.out"), qr/Redis does not respond at .*none/, 'with the cause');
 
 $e->finish;
 done_testing;

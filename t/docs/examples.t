@@ -439,8 +439,8 @@ subtest 'systemd' => sub {
 
     # beside the units of Debian, and the programs that they name
 
-    for (qw/nginx redis-server/) {
-        spurt("$units/$_.service", slurp("/lib/systemd/system/$_.service"));
+    for (qw/nginx redis-server redis-server@queues/) {
+        spurt("$units/$_.service", slurp('/lib/systemd/system/' . s/@\K.*//r . '.service'));
         mkdir "$units/$_.service.d";
         spurt("$units/$_.service.d/queues.conf",
               slurp("$from/$_.service.d/queues.conf"));
@@ -459,8 +459,8 @@ subtest 'systemd' => sub {
     my $status = reap(spawn({ out => $out, env => {
         SYSTEMD_UNIT_PATH => "$units:", SYSTEMD_LOG_LEVEL => 'warning',
     } }, 'systemd-analyze', 'verify', '--man=no', '--recursive-errors=no',
-        map { "$units/$_" } qw/nginx.service redis-server.service queues-worker.service
-                               queues-backup.service queues-backup.timer/), 60);
+        map { "$units/$_" } qw/nginx.service redis-server.service redis-server@queues.service
+                               queues-worker.service queues-backup.service queues-backup.timer/), 60);
 
     is($status, 0, 'systemd takes the units');
     is(join("\n", grep { /queues/ } split /\n/, slurp($out)), '',
@@ -472,14 +472,6 @@ subtest 'systemd' => sub {
 
     is("@unknown", '', 'the kernel has the settings');
     ok(-x "$from/queues-backup", 'the backup can be run');
-
-    # what the README's commands make is where the timer's unit writes
-
-    my $e = NgxQueues::Example->new('systemd');
-
-    rmdir "$e->{dir}/var/backups/queues";
-    $e->sh(undef);
-    ok(-d "$e->{dir}/var/backups/queues", 'README.md makes the folder');
 };
 
 done_testing;

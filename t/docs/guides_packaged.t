@@ -55,7 +55,7 @@ my ($before) = $shell->run($doctor);
 
 ok(!$before->{ok}, "doctor rejects Debian's redis.conf");
 is(join(' ', $before->{out} =~ /^(?:warn|error): (\w+)/mg), 'no_aof no_maxmemory',
-   'for the settings that deploy.md changes') or diag($before->{out});
+   'for the settings that redis.md changes') or diag($before->{out});
 
 $server->redis->command(split / /, s/SIZE/1gb/r)
     for $before->{out} =~ /"(CONFIG (?:SET [^"]+|REWRITE))"/g;

@@ -90,7 +90,7 @@ sub replaced {
 
     $text =~ s{https?://(?:127\.0\.0\.1:8080|localhost:8080|queues\.example\.com)}
               {$self->{url}}g;
-    $text =~ s{unix:/run/redis/redis\.sock|/run/redis/redis\.sock}
+    $text =~ s{(?:unix:)?/run/redis(?:-queues)?/redis\.sock}
               {$self->{redis}}g if $self->{redis};
     $text =~ s{(?<![\w./])/(etc|run)/}{$self->{dir}/$1/}g;
     $text =~ s{(?<![\w./])/var/log/}{$self->{dir}/log/}g;
