@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# Follows docs/deploy.md twice in a clean Debian root that already serves a site.
-# Only systemd is replaced, by t/deb/systemctl.
+# Follows docs/deploy.md twice on a machine that already serves a site, adds the
+# systemd examples, and takes it through outages, a reboot, a full disk and a restore.
 
 use strict;
 use warnings;
@@ -9,111 +9,41 @@ use warnings;
 use Digest::SHA 'hmac_sha256_hex';
 use Test::More;
 
-use NgxQueues::Docs qw/blocks block/;
-use NgxQueues::Process 'temp_dir';
-use NgxQueues::Root;
+use NgxQueues::Deployment;
+use NgxQueues::Docs 'block';
 use NgxQueues::Wait;
 
-my $top = $NgxQueues::Process::top;
-my $dir = temp_dir();
-my $page = 'docs/deploy.md';
-my $site = 'https://shop.example.com';
-my $root = NgxQueues::Root->new(archive => "$top/build/deb/root.tar");
-my %pasted;
+my $machine = NgxQueues::Deployment->new;
+my ($site, $jobs) = ($NgxQueues::Deployment::SITE, $NgxQueues::Deployment::JOBS);
+my $redis = 'redis-server@queues';
+my $redis_cli = 'redis-cli -s /run/redis-queues/redis.sock';
+my $examples = '/usr/share/doc/libnginx-mod-http-queues/examples/systemd';
 
-sub sh {
-    my ($script) = @_;
+sub sh { return $machine->sh($_[0]) }
 
-    $root->run("set -e -o pipefail\n$script", 300) == 0
-        or die "These commands failed:\n$script\n", $root->out;
-
-    return $root->out;
+sub main_redis {
+    return sh(<<'END');
+redis-cli config get '*' | paste - - | sort
+redis-cli --scan | sort | xargs redis-cli mget
+redis-cli info keyspace
+redis-cli function list
+systemctl cat redis-server
+systemctl show -p InvocationID redis-server
+find /etc/redis/redis.conf /var/lib/redis -type f | sort | xargs md5sum
+END
 }
 
-sub step {
-    my ($pattern) = @_;
-    my $text = block($page, $pattern);
-
-    $pasted{$text} = 1;
-
-    return $text;
-}
-
-sub eventually {
-    my ($script, $expected, $name) = @_;
-
-    wait_at_most { $root->run($script); $root->out =~ $expected } 90;
-
-    return like($root->out, $expected, $name);
-}
-
-# A reader is slower than a reload, so this waits until the old workers have exited.
-
-sub with_reload {
-    my ($script) = @_;
-
-    return sh(<<'BEFORE' . $script . <<'AFTER');
-old=$(grep -ls "^PPid:.$(cat /run/nginx.pid)$" /proc/[0-9]*/status || true)
-BEFORE
-for worker in $old; do while [ -e $worker ]; do sleep 0.1; done; done
-AFTER
-}
-
-sub edit_site {
-    my $include = step(qr/\Ainclude /) =~ s/\n//r;
-
-    return sh("sed -i '/server_name/a $include' /etc/nginx/sites-enabled/shop");
-}
-
-sub edit_prometheus {
+sub load_alerts {
     my $file = '/etc/prometheus/prometheus.yml';
-    my %entries = step(qr/^rule_files:/) =~ /^(\w+):\n((?: .*\n)+)/mg;
+    my %entries = $machine->step(qr/^rule_files:/) =~ /^(\w+):\n((?: .*\n)+)/mg;
     my $text = sh("cat $file");
 
-    $text =~ s/^$_:\n\K/$entries{$_}/m or die "$file has no $_" for keys %entries;
+    if ($text !~ /queues-alerts/) {
+        $text =~ s/^$_:\n\K/$entries{$_}/m or die "$file has no $_\n" for keys %entries;
+        sh("cat >$file <<'END'\n${text}END");
+    }
 
-    return sh("cat >$file <<'END'\n${text}END");
-}
-
-sub stop_application {
-    return sh('nginx -c /etc/application.conf -s stop; while [ -e /run/application.pid ]; do sleep 0.1; done');
-}
-
-sub send_webhooks {
-    my ($field) = @_;
-
-    return like(sh(step(qr/^webhook\(\)/)), qr/"$field".* 200\n.*matches no secret.* 401\n\z/s,
-                'the signed webhook is accepted, and the forged one is rejected');
-}
-
-sub delivered {
-    my ($count) = @_;
-
-    return eventually('wc -l </var/log/webhooks', qr/\A$count$/, "webhook $count is delivered");
-}
-
-sub follow {
-    my ($round) = @_;
-
-    sh(step($_)) for qr/^apt-get/, qr/keys create admin/, qr/appendonly/, qr/^queues_redis /m;
-    edit_site() if $round == 1;
-    unlike(with_reload(step(qr/^nginx -t/m)), qr/\[warn\].*queues/, 'nginx has no warning');
-    eventually(step(qr/doctor/), qr/^No problems found\.\n\z/m, 'nor has doctor');
-
-    with_reload(step(qr/^ExecStart/m));
-    with_reload(step(qr/keys create shop-app/));
-    is(sh(step(qr/jobs\.send/)), "Welcome, user 7\n", 'the worker finishes a job');
-
-    send_webhooks('messageId');
-    delivered($round);
-
-    edit_prometheus() if $round == 1;
-    sh('until curl -fs http://127.0.0.1:9090/-/ready; do sleep 0.1; done');
-    sh(step(qr/promtool/));
-
-    is(sh("curl -sS $site$_"), "the shop\n", "the site serves $_") for qw{/ /dashboard /metrics};
-
-    return;
+    return sh($machine->step(qr/promtool/));
 }
 
 sub status {
@@ -123,18 +53,17 @@ sub status {
     return sh("curl -sS -o /dev/null -w '%{http_code}' $header $site$path");
 }
 
-chomp(my $wheel = `python3 $top/src/clients/python/build_backend.py $dir`);
-
-$root->copy("$dir/$wheel", qw{/usr/bin/prometheus /usr/bin/promtool},
-            glob "$top/build/deb/*.deb $top/t/deb/{site,systemctl}");
-sh('install systemctl /usr/local/bin/');
-sh('bash site');
-is(sh("curl -sS $site/"), "the shop\n", 'the site works before the deployment');
-
 subtest 'the first time' => sub {
-    follow(1);
+    my $before = main_redis();
 
-    my $jobs = '/v1/organizations/acme/projects/shop/queues/jobs';
+    $machine->follow;
+    sh('systemctl start prometheus; until curl -fs http://127.0.0.1:9090/-/ready; do sleep 1; done');
+    load_alerts();
+
+    is(main_redis(), $before, "the application's Redis has the same configuration, data and process");
+    is(sh("$redis_cli config get appendfsync"), "appendfsync\nalways\n", "the queues' Redis syncs each write");
+    like(sh('ss -Hltn sport 6479'), qr/\A\S.* 127\.0\.0\.1:6479 .*\n\z/, 'and listens on loopback');
+    unlike(sh('id www-data'), qr/redis/, 'nginx cannot read its files');
 
     is(status($jobs, '~/queues.key'), 200, "the API wins over the site's regex location");
     is(status($jobs), 401, 'it needs a key');
@@ -143,11 +72,12 @@ subtest 'the first time' => sub {
     is(status('/_app'), 404, 'the push target is internal');
     like(sh("curl -fsS $site/queues/"), qr/<html/, 'the dashboard is served');
 
-    my $secret = sh('cat /etc/nginx/stripe.secret') =~ s/\n//r;
-    my ($url, $time, $mac, $body) = sh('cat /var/log/webhooks') =~ /^(\S+) t=(\d+),v1=(\w+) (.*)/;
+    my ($url, $time, $mac, $body) = sh(NgxQueues::Deployment::query('SELECT * FROM webhooks'))
+        =~ /^(\S+)\|t=(\d+),v1=(\w+)\|(.*)/;
 
     is("$url $body", qq[$site/webhooks/stripe {"type": "test"}], 'the request is replayed');
-    is($mac, hmac_sha256_hex("$time.$body", $secret), 'with a valid signature');
+    is($mac, hmac_sha256_hex("$time.$body", $machine->secret('/etc/nginx/stripe.secret')),
+       'with a valid signature');
     is(sh('stat -c "%U %a" /etc/nginx/{queues.*,stripe.secret} /etc/*.key ~/queues.key'),
        "root 600\n" x 6, 'only root can read the secrets');
 };
@@ -158,81 +88,171 @@ subtest 'a worker with a schedule' => sub {
     sh(qq{sed 's/Queue("jobs"/&, schedules=[$schedule]/' /opt/shop-worker/jobs.py >scheduled.py});
     sh('QUEUES_URL=http://127.0.0.1:8080 QUEUES_PROJECT=acme/shop QUEUES_KEY_FILE=/etc/shop-worker.key '
        . '/opt/shop-worker/bin/python scheduled.py >scheduled.log 2>&1 & echo $! >scheduled.pid');
-    eventually('cat scheduled.log; queuectl queues get jobs --json', qr/\A\{.*"lastRunAt":"/,
-               "it runs with the page's key");
+    $machine->eventually('cat scheduled.log; queuectl queues get jobs --json', qr/\A\{.*"lastRunAt":"/,
+                         "it runs with the page's key");
     sh(q{kill "$(cat scheduled.pid)"; echo '[]' | queuectl queues update jobs --schedules-file -});
 };
 
 subtest 'the second time' => sub {
-    my $edited = '/etc/nginx/{conf.d,snippets}/queues.conf /opt/shop-worker/jobs.py '
-                 . '/etc/systemd/system/shop-worker.service /etc/prometheus/queues-alerts.yml';
+    my $edited = '/etc/nginx/{conf.d,snippets}/queues.conf /opt/shop-worker/jobs.py /etc/redis/redis-queues.conf '
+                 . "/etc/systemd/system/{shop-worker.service,$redis.service.d/queues.conf} "
+                 . '/etc/prometheus/queues-alerts.yml';
     my $checksums = "find /etc/nginx /etc/*.key ~/queues.key $edited -type f | sort | xargs md5sum";
 
     sh("echo '# an edit' | tee -a $edited");
-    sh('redis-cli config set maxmemory 500000000');
     sh('queuectl queues create kept; queuectl send kept durable');
 
     my $before = sh($checksums);
 
-    follow(2);
+    $machine->follow;
+    load_alerts();
     is(sh($checksums), $before, 'secrets, keys and edited files are unchanged');
+    is(sh('queuectl receive kept --ack --raw'), "durable\n", 'and so are the messages');
+};
 
-    # Without a final snapshot, only the AOF has the message.
+subtest "nginx's hardening, a reload and a binary upgrade" => sub {
+    sh(<<"END");
+cp -r $examples/nginx.service.d /etc/systemd/system/
+cp $examples/60-queues.conf /etc/sysctl.d/
+sysctl --system
+systemctl daemon-reload
+systemctl restart nginx
+echo 'queues_backlog_path /var/lib/nginx/queues; queues_backlog acme/long disk after=0;' >/etc/nginx/conf.d/backlog.conf
+END
+    $machine->with_reload("systemctl reload nginx\n");
+    $machine->eventually('queuectl doctor', qr/^No problems found/m, 'a reload adds a backlog directory');
 
-    sh('redis-cli config set save ""; service redis-server restart');
-    eventually('queuectl doctor', qr/^No problems found/m, 'Redis restarts with its settings');
-    eventually('queuectl receive kept --ack --raw', qr/^durable$/m, 'with the message');
-    is(sh('redis-cli get cart'), "three books\n", "with the application's data");
-    is(sh('redis-cli config get maxmemory'), "maxmemory\n500000000\n", 'and with its own limit');
+    my $master = sh('cat /run/nginx.pid');
+
+    sh('service nginx upgrade');
+    $machine->eventually('systemctl show -p MainPID --value nginx', qr/\A(?!$master)[1-9]/,
+                         'systemd follows the new master');
+    $machine->is_running('jobs still run');
+    unlike(sh('cat /var/log/nginx/error.log'), qr/\[(?:emerg|alert|crit)\]/, 'nginx is denied nothing');
 };
 
 subtest 'the application stops' => sub {
-    my $inbox = step(qr/queues get inbox/);
+    my $inbox = $machine->step(qr/queues get inbox/);
     my $problem = qr/Deliveries are failing/;
-    my $alerts = 'curl -sS http://127.0.0.1:9090/api/v1/alerts';
 
     unlike(sh($inbox), $problem, 'deliveries work at first');
-    stop_application();
-    send_webhooks('messageId');
+    sh('systemctl stop application');
+    $machine->send_test_webhooks('messageId');
 
-    eventually($inbox, $problem, 'queuectl shows the problem');
-    eventually($alerts, qr/"QueuesFailing","code":"deliveries_failing"[^}]*"queue":"inbox"/,
-               'Prometheus has a pending alert');
-    eventually('cat /var/log/nginx/error.log', qr/\[warn\].*"inbox" has failing push deliveries/,
-               'the error log warns');
+    $machine->eventually($inbox, $problem, 'queuectl shows the problem');
+    $machine->eventually('curl -sS http://127.0.0.1:9090/api/v1/alerts',
+        qr/"QueuesFailing","code":"deliveries_failing"[^}]*"queue":"inbox"/, 'Prometheus has a pending alert');
+    $machine->eventually('cat /var/log/nginx/error.log', qr/\[warn\].*"inbox" has failing push deliveries/,
+                         'the error log warns');
 
-    sh('nginx -c /etc/application.conf');
-    delivered(3);
-    ok(wait_for(sub { sh($inbox) !~ $problem }, 90), 'the problem disappears');
+    sh('systemctl start application');
+    $machine->delivered(3);
+    $machine->eventually($inbox, qr/\A(?!.*$problem).*inbox/s, 'the problem disappears');
 };
 
-subtest 'Redis and the application stop, and nginx restarts' => sub {
+subtest 'Redis stops, nginx restarts, and the machine reboots' => sub {
     my $query = 'curl -sS http://127.0.0.1:9090/api/v1/query -d query=queues_spool_requests';
     my $waiting = qr/"acme\.shop\.inbox" has 2 requests, .*\(no connection to Redis\)/;
 
-    stop_application();
-    sh('service redis-server stop');
-    send_webhooks('spooled');
-    sh('service nginx restart');
-    send_webhooks('spooled');
+    sh("systemctl stop $redis");
+    $machine->send_test_webhooks('spooled');
+    sh('systemctl restart nginx');
+    $machine->send_test_webhooks('spooled');
 
     is(sh('stat -c "%U %a" /var/lib/nginx/spool'), "www-data 700\n", 'the spool is private');
-    eventually('queuectl doctor', $waiting, 'doctor says what waits, and why');
-    eventually('cat /var/log/nginx/error.log', qr/acme\.shop\.inbox.*no connection.*spool_waiting/,
-               'so does the error log');
-    eventually($query, qr/"acme\.shop\.inbox"[^}]*"waiting"\},"value":\[[\d.]+,"2"/, 'Prometheus counts them');
+    $machine->eventually('queuectl doctor', $waiting, 'doctor says what waits, and why');
+    $machine->eventually('cat /var/log/nginx/error.log', qr/acme\.shop\.inbox.*no connection.*spool_waiting/,
+                         'so does the error log');
+    $machine->eventually($query, qr/"acme\.shop\.inbox"[^}]*"waiting"\},"value":\[[\d.]+,"2"/,
+                         'Prometheus counts them');
 
-    sh('nginx -c /etc/application.conf; service redis-server start');
-    eventually('find /var/lib/nginx/spool -type f | wc -l', qr/\A0$/, 'the spool empties');
-    delivered(5);
+    sh("systemctl start $redis");
+    $machine->reboot;
+    $machine->is_running('everything starts');
+    $machine->eventually('find /var/lib/nginx/spool -type f | wc -l', qr/\A0$/, 'the spool empties');
+    $machine->delivered(5);
+
+    is(sh('systemctl is-system-running --wait'), "running\n", 'no unit has failed');
+    unlike(sh("journalctl -b -1 -u nginx -u $redis -u shop-worker"), qr/Failed with|timed out|SIGKILL/,
+           'and each had stopped cleanly');
 };
 
-sh('sed -i /snippets/d /etc/nginx/sites-enabled/shop');
-sh(block('docs/install/install.md', qr/apt-get purge/) . 'service nginx restart');
+subtest 'the disk is full' => sub {
+    my ($user, $response) = (1);
+    my $restarts = "systemctl show -p NRestarts --value $redis";
+    my %accepted = ($user => $machine->send_job($user, delaySeconds => 20)->{json}{messages}[0]{messageId});
+
+    # The second command takes the blocks that the first has left.
+    sh('! fallocate -l 2G /filler; ! cat /dev/zero >/rest');
+
+    wait_for {
+        $response = $machine->send_job(++$user);
+        $accepted{$user} = $response->{json}{messages}[0]{messageId} if $response->{status} == 201;
+        $response->{status} != 201
+    } $NgxQueues::Machine::SECONDS;
+
+    is($response->{status}, 503, 'a job gets 503');
+
+    # systemd gives up after five starts in 10 seconds, which only a fast machine reaches.
+    is(sh("systemctl show -p RestartUSec --value $redis"), "5s\n", 'restarts stay below the limit');
+    $machine->eventually("queuectl send kept full || true; $restarts", qr/^(?:[6-9]|\d\d+)\n\z/m,
+                         'systemd keeps starting Redis');
+
+    is($machine->send_job(0)->{status}, 503, 'jobs still get 503');
+    is($machine->send_webhook('{}')->{status}, 503, 'so does a webhook');
+    is($machine->client->get('/')->{body}, "the shop\n", 'the site responds');
+    is(sh('redis-cli get cart'), "three books\n", 'and so does its Redis');
+
+    sh('rm /filler /rest');
+    $machine->is_running('with free space, everything resumes');
+    is($machine->send_webhook('{}')->{status}, 200, 'webhooks too');
+    $machine->drain;
+    is(join(' ', grep { !$machine->has_welcomed($_, $accepted{$_}) } keys %accepted), '', 'no job is lost');
+    is(scalar $machine->webhooks, 6, 'nor a webhook');
+};
+
+subtest 'backups' => sub {
+    my $long = 'queuectl --project acme/long';
+    my $restore = sub { sh(block('docs/operate/backup.md', $_[0])) };
+    my $receive = 'queuectl receive restored --max 10 --ack --raw';
+
+    sh("$redis_cli config rewrite");
+    sh(block('docs/examples/systemd/README.md', qr/queues-backup\.timer/));
+    sh("queuectl queues create restored; queuectl send restored saved; $long queues create long");
+    sh("seq 1000 | base64 -w0 | $long send long -");
+
+    my $count = 'ls /var/backups/queues/dump-*.rdb | wc -l';
+    my $next = 1 + sh($count);
+
+    sh(q{date -s '+66 minutes'});
+    $machine->eventually($count, qr/\A$next$/, 'the timer makes a backup');
+
+    $restore->(qr/auto-aof-rewrite-percentage 0/);
+    sh('queuectl send restored later; rm -r /var/lib/nginx/queues/*');
+
+    $restore->($_) for qr/\.backlog/, qr/dump\.rdb/;
+    sh('systemctl start nginx');
+    $restore->(qr/backlog adopt/);
+
+    is(sh($receive), "saved\n", 'a snapshot is restored');
+    is(sh("$long receive long --ack --raw | base64 -d"), sh('seq 1000'), 'with the backlog directory');
+
+    sh('queuectl send restored new');
+    $machine->cut_power;
+    $machine->boot;
+    $machine->eventually($receive, qr/\Anew$/, 'later messages survive a power cut');
+
+    my $before = main_redis();
+
+    $restore->(qr/\.manifest/);
+    $machine->eventually($receive, qr/\Asaved\n\z/, 'a copy of the append-only file is restored');
+    is(main_redis(), $before, "the application's Redis is unchanged");
+};
+
+sh('sed -i /snippets/d /etc/nginx/sites-enabled/shop; rm /etc/nginx/conf.d/backlog.conf');
+sh(block('docs/install/install.md', qr/apt-get purge/) . 'systemctl restart nginx');
 is(sh("curl -sS $site/"), "the shop\n", 'the site works after the module is removed');
 
-is_deeply([map { $_->{line} } grep { !$pasted{ $_->{text} } } blocks($page)], [],
-          'every block of the page was used');
+is_deeply([$machine->unused_steps], [], 'every block of the page was used');
 
-$root->finish;
 done_testing;

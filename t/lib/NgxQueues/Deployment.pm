@@ -1,0 +1,248 @@
+package NgxQueues::Deployment;
+
+# A machine that serves the site of t/deb/site, and the steps of docs/deploy.md on it.
+#
+#     my $machine = NgxQueues::Deployment->new;
+#     $machine->follow;                               the guide, up to its first webhook
+#     my $request = $machine->start_job(7);           from outside, over HTTPS
+#
+# With new(source => DIR, packages => DIR), the guide and the packages are a release's.
+
+use strict;
+use warnings;
+
+use parent 'NgxQueues::Machine';
+
+use Digest::SHA 'hmac_sha256_hex';
+use JSON::PP 'encode_json';
+use Test::More;
+
+use NgxQueues::Client;
+use NgxQueues::Docs qw/block blocks/;
+use NgxQueues::Process 'spurt';
+use NgxQueues::Wait;
+
+our $SITE = 'https://shop.example.com';
+our $JOBS = '/v1/organizations/acme/projects/shop/queues/jobs';
+
+my $top = $NgxQueues::Process::top;
+
+sub new {
+    my ($class, %version) = @_;
+
+    my $self = $class->SUPER::new;
+
+    $self->copy(map { "$top/t/deb/$_" } qw/site application.py/);
+    $self->sh('bash site');
+    $self->eventually("curl -sS $SITE/", qr/\Athe shop\n\z/, 'the site works before the deployment');
+    $self->bring(%version);
+
+    return $self;
+}
+
+# Copies a version's packages to the machine, and selects its guide.
+
+sub bring {
+    my ($self, %version) = @_;
+
+    my ($source, $packages) = ($version{source} // '.', $version{packages} // 'build/deb');
+
+    chomp(my $wheel = qx{python3 $top/$source/src/clients/python/build_backend.py $self->{dir}});
+
+    $self->{page} = "$source/docs/deploy.md";
+    $self->sh('rm -f ./*.deb ./*.whl');
+
+    return $self->copy("$self->{dir}/$wheel", grep { !/-dbgsym_/ } glob "$top/$packages/*.deb");
+}
+
+# The guide's block that matches
+
+sub step {
+    my ($self, $pattern) = @_;
+
+    my $text = block($self->{page}, $pattern);
+
+    $self->{pasted}{$text} = 1;
+
+    return $text;
+}
+
+sub unused_steps {
+    my ($self) = @_;
+
+    return map { $_->{line} } grep { !$self->{pasted}{ $_->{text} } } blocks($self->{page});
+}
+
+# A reader is slower than a reload, so this waits until the old workers have exited.
+
+sub with_reload {
+    my ($self, $script) = @_;
+
+    return $self->sh(<<'BEFORE' . $script . <<'AFTER');
+old=$(grep -ls "^PPid:.$(cat /run/nginx.pid)$" /proc/[0-9]*/status || true)
+BEFORE
+for worker in $old; do while [ -e $worker ]; do sleep 0.5; done; done
+AFTER
+}
+
+# The commands in $redis replace the step "Configure Redis".
+
+sub follow {
+    my ($self, $redis) = @_;
+
+    $self->sh($self->step($_)) for qr/^apt-get/, qr/keys create admin/;
+    $self->sh($redis // $self->step(qr/appendonly/));
+    $self->sh($self->step(qr/^queues_secret_file /m));
+
+    my $include = $self->step(qr/\Ainclude /) =~ s/\n//r;
+    my $site = '/etc/nginx/sites-enabled/shop';
+
+    $self->sh("grep -q queues.conf $site || sed -i '/server_name/a $include' $site");
+
+    unlike($self->with_reload($self->step(qr/^nginx -t/m)), qr/\[warn\].*queues/, 'nginx has no warning');
+    $self->eventually($self->step(qr/doctor/), qr/^No problems found\.\n\z/m, 'nor has doctor');
+
+    $self->with_reload($self->step($_)) for qr/^ExecStart/m, qr/keys create shop-app/;
+    $self->eventually('queuectl queues workers jobs --json', qr/"workerId"/, 'the worker starts');
+    is($self->sh($self->step(qr/jobs\.send/)), "Welcome, user 7\n", 'and finishes a job');
+
+    my $count = $self->webhooks;
+
+    $self->send_test_webhooks('messageId');
+    $self->delivered($count + 1);
+
+    is($self->sh("curl -sS $SITE$_"), "the shop\n", "the site serves $_") for qw{/ /dashboard /metrics};
+
+    # A reader also gives the kernel time to write the new files.
+    return $self->sh('sync');
+}
+
+sub send_test_webhooks {
+    my ($self, $field) = @_;
+
+    return like($self->sh($self->step(qr/^webhook\(\)/)), qr/"$field".* 200\n.*matches no secret.* 401\n\z/s,
+                'the signed webhook is accepted, and the forged one is rejected');
+}
+
+sub query { return "sqlite3 -cmd '.timeout 60000' /var/lib/shop.db '$_[0]'" }
+
+# The bodies that the application has committed
+
+sub webhooks {
+    my ($self) = @_;
+
+    my @bodies = split /\n/, $self->sh(query('SELECT body FROM webhooks'));
+
+    return @bodies;
+}
+
+sub delivered {
+    my ($self, $count) = @_;
+
+    return $self->eventually(query('SELECT count(*) FROM webhooks'), qr/\A$count$/, "webhook $count is delivered");
+}
+
+sub secret {
+    my ($self, $file) = @_;
+
+    return $self->{secrets}{$file} //= $self->sh("cat $file") =~ s/\n\z//r;
+}
+
+# A client of the site outside the machine. Each boot needs a new one.
+
+sub client {
+    my ($self) = @_;
+
+    my $ca = "$self->{dir}/ca.pem";
+
+    spurt($ca, $self->secret('/etc/nginx/shop.pem'));
+
+    return $self->{clients}{ $self->{pid} } //= NgxQueues::Client->new(
+        port => $self->https_port, tls => { ca => $ca, name => 'shop.example.com' },
+        timeout => $NgxQueues::Machine::SECONDS);
+}
+
+sub authorization {
+    my ($self, $key_file) = @_;
+
+    return (headers => { Authorization => 'Bearer ' . $self->secret($key_file) });
+}
+
+sub start_webhook {
+    my ($self, $body) = @_;
+
+    my $time = time;
+    my $mac = hmac_sha256_hex("$time.$body", $self->secret('/etc/nginx/stripe.secret'));
+
+    return $self->client->start(POST => '/webhooks/stripe', $body,
+                                headers => { 'Stripe-Signature' => "t=$time,v1=$mac" });
+}
+
+sub start_job {
+    my ($self, $user, %fields) = @_;
+
+    return $self->client->start(POST => "$JOBS/messages",
+        { attributes => { 'job.name' => 'welcome' }, body => encode_json({ user_id => $user }), %fields },
+        $self->authorization('/etc/shop-app.key'));
+}
+
+sub send_webhook {
+    my ($self, $body) = @_;
+
+    return ($self->client->wait_all([$self->start_webhook($body)]))[0];
+}
+
+sub send_job {
+    my ($self, @job) = @_;
+
+    return ($self->client->wait_all([$self->start_job(@job)]))[0];
+}
+
+sub has_welcomed {
+    my ($self, $user, $message_id) = @_;
+
+    my $job = $self->client->get("$JOBS/messages/$message_id", $self->authorization('/etc/shop-app.key'));
+
+    return $job->{body} =~ /"Welcome, user $user\\"/;
+}
+
+# Redis, nginx, the worker and the application all take part.
+
+sub is_running {
+    my ($self, $name) = @_;
+
+    local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+    my $sent = wait_for { $self->send_job(0)->{json}{messages} || !sleep 1 } $NgxQueues::Machine::SECONDS;
+
+    return ok($sent && wait_for(sub {
+        $self->has_welcomed(0, $sent->[0]{messageId}) && $self->client->get('/visit')->{status} == 200 || !sleep 1
+    }, $NgxQueues::Machine::SECONDS), $name);
+}
+
+sub drain {
+    my ($self) = @_;
+
+    return map {
+        $self->eventually("queuectl queues get $_ --json", qr/"counts":\{(?:"\w+":0,?)+\}/, "$_ is empty");
+    } qw/jobs inbox/;
+}
+
+# A power cut that leaves zeros at the end of a Redis's append-only file
+
+sub cut_power_with_zeros {
+    my ($self, $unit, $dir) = @_;
+
+    $self->sh(<<"END");
+systemctl kill -s STOP $unit
+head -c 100000 /dev/zero >>"\$(ls -v $dir/appendonlydir/*.incr.aof | tail -n 1)"
+sync
+END
+    $self->cut_power;
+    $self->boot;
+    $self->is_running("$unit starts in spite of the zeros");
+
+    return like($self->sh("journalctl -b -u $unit"), qr/incr\.aof: removed 100000 zero bytes/, 'the repair is logged');
+}
+
+1;
