@@ -1,4 +1,4 @@
-"""The application of the site in t/deb/site. It uses the main Redis and SQLite."""
+"""The application of t/deb/site, which uses the main Redis and SQLite."""
 
 import sqlite3
 from contextlib import closing
@@ -10,7 +10,8 @@ cache = redis.Redis()
 
 
 def commit(statement, *values):
-    with closing(sqlite3.connect("/var/lib/shop.db", timeout=60)) as database, database:
+    database = sqlite3.connect("/var/lib/shop.db", timeout=60)
+    with closing(database), database:
         database.execute(statement, values)
 
 
@@ -22,10 +23,11 @@ class Handler(BaseHTTPRequestHandler):
         self.respond(b"the shop\n")
 
     def do_POST(self):
-        url = f"{self.headers['X-Forwarded-Proto']}://{self.headers['Host']}{self.path}"
+        origin = f"{self.headers['X-Forwarded-Proto']}://{self.headers['Host']}"
         body = self.rfile.read(int(self.headers["Content-Length"])).decode()
 
-        commit("INSERT INTO webhooks VALUES (?, ?, ?)", url, self.headers["Stripe-Signature"], body)
+        commit("INSERT INTO webhooks VALUES (?, ?, ?)",
+               origin + self.path, self.headers["Stripe-Signature"], body)
         self.respond(b"")
 
     def respond(self, body):

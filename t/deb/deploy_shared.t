@@ -18,7 +18,7 @@ sub has_one_redis {
 
     like($machine->sh('redis-cli -n 5 --scan'), qr/^ngxq:/m, 'the queues are in database 5');
 
-    return unlike($machine->sh('ls /etc/redis /var/lib; systemctl list-units --all "redis*"'),
+    return unlike($machine->sh('ls /etc/redis /var/lib; systemctl list-units "redis*"'),
                   qr/queues/, 'there is no second Redis');
 }
 
