@@ -214,7 +214,8 @@ subtest 'the disk is full' => sub {
 subtest 'backups' => sub {
     my $long = 'queuectl --project acme/long';
     my $restore = sub { sh(block('docs/operate/backup.md', $_[0])) };
-    my $receive = 'queuectl receive restored --max 10 --ack --raw';
+    my $receive = 'until queuectl queues get restored; do sleep 1; done &>/dev/null; '
+                  . 'queuectl receive restored --max 10 --ack --raw';
 
     sh("$redis_cli config rewrite");
     sh(block('docs/examples/systemd/README.md', qr/queues-backup\.timer/));
@@ -240,12 +241,12 @@ subtest 'backups' => sub {
     sh('queuectl send restored new');
     $machine->cut_power;
     $machine->boot;
-    $machine->eventually($receive, qr/\Anew$/, 'later messages survive a power cut');
+    is(sh($receive), "new\n", 'later messages survive a power cut');
 
     my $before = main_redis();
 
     $restore->(qr/\.manifest/);
-    $machine->eventually($receive, qr/\Asaved\n\z/, 'a copy of the append-only file is restored');
+    is(sh($receive), "saved\n", 'a copy of the append-only file is restored');
     is(main_redis(), $before, "the application's Redis is unchanged");
 };
 
