@@ -28,6 +28,9 @@ my @rates = map { (row($_))[0] =~ s/.*\(|\)//gr } 'Send 1', 'Send 10';
 
 is_deeply([/accept (\S+) .* or (\S+) in batches/], \@rates, 'sends per second') for $summary, $page;
 
+is_deeply([$summary =~ /one sender reaches (\S+) .* senders (\S+)\./],
+          [$page =~ /^\| Jobs of 200 bytes, \d+ senders? \| (\S+)/mg], "the deployment guide's rates");
+
 ($_) = /^## The packages\n(.*?)^#/ms for $benchmarks, $page;
 
 is_deeply([$summary =~ /([\d.]+) times/g],
