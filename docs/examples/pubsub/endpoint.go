@@ -1,6 +1,6 @@
-// Takes the pushes of a subscription that has an oidcToken: what the server has
-// signed for this audience and account, and nothing else. SIGTERM ends it when what
-// it has in hand is done.
+// Receives the pushes of a subscription that has an oidcToken. It accepts only tokens
+// that the server has signed for this audience and account.
+// On SIGTERM, it finishes the requests in progress and exits.
 //
 //	ISSUER=https://queues.example.com AUDIENCE=orders ACCOUNT=push@example.com \
 //	PORT=8081 go run endpoint.go
@@ -41,7 +41,7 @@ func fetch(url string, answer interface{}) error {
 	return json.NewDecoder(response.Body).Decode(answer)
 }
 
-// The issuer's keys, looked up again for one that is not known, once a minute at most.
+// The issuer's keys are fetched again for an unknown key id, at most once a minute.
 type keys struct {
 	sync.Mutex
 	issuer string
@@ -139,8 +139,8 @@ type message struct {
 	Data      []byte // base64 in JSON
 }
 
-// Delivery is at least once, so a message whose id is known is done; with a
-// database, do the work and keep the id in one transaction.
+// Delivery is at least once, so skip a message whose id is already stored. With a
+// database, store the result and the id in one transaction.
 type ledger struct {
 	sync.Mutex
 	file *os.File
@@ -208,7 +208,7 @@ func main() {
 			err = l.handle(push.Message)
 		}
 		if err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable) // it comes again
+			http.Error(w, err.Error(), http.StatusServiceUnavailable) // the message is redelivered
 			return
 		}
 		w.WriteHeader(http.StatusNoContent) // acknowledged

@@ -1,6 +1,6 @@
-# Takes the pushes of a subscription that has an oidcToken: what the server has
-# signed for this audience and account, and nothing else. SIGTERM ends it when what
-# it has in hand is done.
+# Receives the pushes of a subscription that has an oidcToken. It accepts only tokens
+# that the server has signed for this audience and account.
+# On SIGTERM, it finishes the requests in progress and exits.
 #
 #   ISSUER=https://queues.example.com AUDIENCE=orders ACCOUNT=push@example.com \
 #   PORT=8081 python3 endpoint.py
@@ -19,7 +19,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 ISSUER, AUDIENCE = os.environ["ISSUER"], os.environ["AUDIENCE"]
 ACCOUNT, DONE = os.environ["ACCOUNT"], os.environ.get("DONE", "done.sqlite")
-LIMIT = 16 << 20                                               # bytes of a request
+LIMIT = 16 << 20                                               # maximum bytes per request
 
 
 def fetch(url):
@@ -35,7 +35,7 @@ def number(text):
     return int.from_bytes(decode(text), "big")
 
 
-# The issuer's keys, looked up again for one that is not known, once a minute at most.
+# The issuer's keys are fetched again for an unknown key id, at most once a minute.
 class Keys:
     def __init__(self):
         self.lock, self.keys, self.at = threading.Lock(), {}, 0
@@ -53,8 +53,8 @@ class Keys:
 KEYS = Keys()
 
 
-# RS256 with the standard library alone: the signature, raised to e, must be all of
-# PKCS #1's block for this digest. PyJWT or google-auth do the same and more.
+# Verifies RS256 with the standard library: the signature, raised to e, must equal the
+# whole PKCS #1 block for this digest. PyJWT or google-auth can replace this function.
 def verify(authorization):
     scheme, _, token = authorization.partition(" ")
     signed, _, signature = token.rpartition(".")
@@ -78,8 +78,8 @@ def verify(authorization):
         raise ValueError("wrong service account")
 
 
-# Delivery is at least once, so a message whose id is known is done: the work and its
-# id are one transaction.
+# Delivery is at least once, so skip a message whose id is already stored. Store the
+# result and the id in one transaction.
 def handle(message):
     body = base64.b64decode(message.get("data", "")).decode()
     json.loads(body)                                                       # your code
@@ -108,7 +108,7 @@ class Endpoint(BaseHTTPRequestHandler):
             handle(json.loads(body)["message"])
             self.answer(204, "acknowledged")
         except Exception as error:
-            self.answer(503, error)                                    # it comes again
+            self.answer(503, error)                                    # the message is redelivered
 
     def answer(self, status, why):
         self.send_response(status)
@@ -122,7 +122,7 @@ database.execute("CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, body T
 database.close()
 
 server = ThreadingHTTPServer(("127.0.0.1", int(os.environ.get("PORT", 8081))), Endpoint)
-server.daemon_threads = False                                  # server_close() waits for them
+server.daemon_threads = False                                  # server_close() waits for requests
 signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
 server.serve_forever()
 server.server_close()

@@ -51,7 +51,7 @@ func post(path string, body, answer interface{}) error {
 				return fmt.Errorf("%s: %s", path, response.Status)
 			default:
 				err = fmt.Errorf("%s: %s", path, response.Status)
-				// 0 of a date, as some proxies have it
+				// a proxy may send a date, which counts as 0
 				after, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
 				pause = math.Max(pause, math.Min(float64(after), 60))
 			}
@@ -81,7 +81,7 @@ func main() {
 
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
-		// What is published twice, as its answer was lost, has the same id of ours.
+		// A retry after a lost response publishes twice, so subscribers deduplicate by this id.
 		id := make([]byte, 16)
 		if _, err := rand.Read(id); err != nil {
 			log.Fatal(err)

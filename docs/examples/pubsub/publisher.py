@@ -33,16 +33,16 @@ def post(path, body):
             if error.code != 429 and error.code < 500:
                 raise
             after = error.headers.get("Retry-After", "")
-            if after.isdecimal():                              # else a date, of a proxy
+            if after.isdecimal():                              # a proxy may send a date
                 pause = max(pause, min(float(after), 60))
         except (OSError, ValueError, http.client.HTTPException):
-            pass                                   # no answer, or a part of one
+            pass                                   # no complete response
         time.sleep(pause)
         attempt += 1
 
 
 def publish(messages):
-    # What is published twice, as its answer was lost, has the same id of ours.
+    # A retry after a lost response publishes twice, so subscribers deduplicate by this id.
     if messages:
         post(f"{TOPIC}:publish", {"messages": messages})
     messages.clear()

@@ -1,5 +1,5 @@
-// Pulls the messages of a subscription, handles each, acknowledges it. SIGTERM ends
-// it when what it has in hand is done.
+// Pulls the messages of a subscription, and handles and acknowledges each one.
+// On SIGTERM, it finishes the work in progress and exits.
 //
 //	PUBSUB_URL=http://127.0.0.1:8080 PROJECT_ID=shop API_KEY=qk_... \
 //	go run subscriber.go billing
@@ -81,13 +81,13 @@ func once(ctx context.Context, timeout time.Duration, verb string, text []byte,
 	if response.StatusCode < 300 {
 		return true, 0, json.NewDecoder(response.Body).Decode(answer)
 	}
-	// 0 of a date, as some proxies have it
+	// a proxy may send a date, which counts as 0
 	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
 	return response.StatusCode == 429 || response.StatusCode >= 500,
 		math.Min(float64(seconds), 60), fmt.Errorf("%s: %s", verb, response.Status)
 }
 
-// within some time, also when it is to stop
+// Retries for a limited time, also during shutdown.
 func finish(verb string, body object) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -101,9 +101,9 @@ func extend(ackIDs []string, seconds int) error {
 	return finish("modifyAckDeadline", object{"ackIds": ackIDs, "ackDeadlineSeconds": seconds})
 }
 
-// Delivery is at least once, so an order whose id is known is done. Here a line of
-// a file is both the work and the note that it was done; with a database, do both
-// in one transaction, the id being a unique key.
+// Delivery is at least once, so skip an order whose id is already stored. Here one
+// line of a file stores the result and the id. With a database, store both in one
+// transaction, with the id as a unique key.
 type ledger struct {
 	file *os.File
 	done map[string]bool
@@ -128,7 +128,7 @@ func open(name string) *ledger {
 func (l *ledger) handle(m message) error {
 	var order struct{ Seconds float64 }
 	if err := json.Unmarshal(m.Data, &order); err != nil {
-		return err // what cannot be read ends as a dead letter
+		return err // a malformed message ends as a dead letter
 	}
 	id := m.Attributes["id"]
 	if id == "" {
@@ -145,7 +145,7 @@ func (l *ledger) handle(m message) error {
 	return nil
 }
 
-// Work may take longer than the deadline: it is moved meanwhile.
+// Extends the ack deadline while the work runs.
 type unfinished struct {
 	sync.Mutex
 	ackIDs map[string]bool
@@ -182,7 +182,7 @@ func (u *unfinished) keep(ended chan struct{}) {
 	}
 }
 
-// What is not acknowledged comes again.
+// Unacknowledged messages are redelivered.
 func acknowledge(handled []string) {
 	if len(handled) == 0 {
 		return
@@ -203,9 +203,9 @@ func handleAll(stop context.Context, l *ledger, all []received) error {
 	defer close(ended)
 
 	handled := []string{}
-	// also where a release failed
+	// also if a release failed
 	defer func() { acknowledge(handled) }()
-	failed := map[string]bool{} // ordering keys, of which what follows waits
+	failed := map[string]bool{} // failed ordering keys, whose later messages wait
 	for _, one := range all {
 		m := one.Message
 		if stop.Err() == nil && !failed[m.OrderingKey] {
@@ -218,7 +218,7 @@ func handleAll(stop context.Context, l *ledger, all []received) error {
 			failed[m.OrderingKey] = m.OrderingKey != ""
 		}
 		open.drop(one.AckID)
-		if err := extend([]string{one.AckID}, 0); err != nil { // it comes again
+		if err := extend([]string{one.AckID}, 0); err != nil { // the message is redelivered
 			return err
 		}
 	}
@@ -243,7 +243,7 @@ func main() {
 			log.Fatal(err)
 		}
 		if err := handleAll(stop, l, answer.ReceivedMessages); err != nil {
-			log.Print(err) // what was not released comes again, later
+			log.Print(err) // unreleased messages are redelivered after their deadline
 		}
 	}
 }

@@ -1,5 +1,5 @@
-# Pulls the messages of a subscription, handles each, acknowledges it. SIGTERM ends
-# it when what it has in hand is done.
+# Pulls the messages of a subscription, and handles and acknowledges each one.
+# On SIGTERM, it finishes the work in progress and exits.
 #
 #   PUBSUB_URL=http://127.0.0.1:8080 PROJECT_ID=shop API_KEY=qk_... \
 #   python3 subscriber.py billing
@@ -55,10 +55,10 @@ def post(verb, body, timeout=10):
             if error.code != 429 and error.code < 500:
                 raise
             after = error.headers.get("Retry-After", "")
-            if after.isdecimal():                              # else a date, of a proxy
+            if after.isdecimal():                              # a proxy may send a date
                 pause = max(pause, min(float(after), 60))
         except (OSError, ValueError, http.client.HTTPException):
-            pass                                   # no answer, or a part of one
+            pass                                   # no complete response
         if stopping and attempt >= 3:
             raise Stop
         time.sleep(pause)
@@ -70,22 +70,22 @@ def extend(ack_ids, seconds):
         post("modifyAckDeadline", {"ackIds": list(ack_ids), "ackDeadlineSeconds": seconds})
 
 
-# Delivery is at least once, so an order whose id is known is done. The work and the
-# note that it was done are one transaction, the id being a unique key.
+# Delivery is at least once, so skip an order whose id is already stored. Store the
+# result and the id in one transaction, with the id as a unique key.
 database = sqlite3.connect(os.environ.get("DONE", "done.sqlite"))
 database.execute("CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, body TEXT)")
 
 
 def handle(message):
     body = base64.b64decode(message.get("data", "")).decode()
-    order = json.loads(body)                   # what cannot be read ends as a dead letter
+    order = json.loads(body)                   # a malformed message ends as a dead letter
     with database:
         time.sleep(order.get("seconds", 0))                                # your code
         database.execute("INSERT OR IGNORE INTO orders VALUES (?, ?)", (
             message.get("attributes", {}).get("id", message["messageId"]), body))
 
 
-# Work may take longer than the deadline: it is moved meanwhile.
+# Extends the ack deadline while the work runs.
 def keep(unfinished, ended):
     while not ended.wait(DEADLINE / 3):
         try:
@@ -100,7 +100,7 @@ def handle_all(received):
     ended = threading.Event()
     keeper = threading.Thread(target=keep, args=(unfinished, ended), daemon=True)
     keeper.start()
-    handled, failed = [], set()                # ordering keys, of which what follows waits
+    handled, failed = [], set()                # failed ordering keys, whose later messages wait
     try:
         for one in received:
             message, key = one["message"], one["message"].get("orderingKey", one["ackId"])
@@ -113,12 +113,12 @@ def handle_all(received):
                     print(message["messageId"], error, file=sys.stderr)
                     failed.add(key)
             del unfinished[one["ackId"]]
-            extend([one["ackId"]], 0)                                  # it comes again
+            extend([one["ackId"]], 0)                                  # the message is redelivered
     finally:
         ended.set()
         keeper.join()
         if handled:
-            post("acknowledge", {"ackIds": handled})           # also where a release failed
+            post("acknowledge", {"ackIds": handled})           # also if a release failed
 
 
 try:

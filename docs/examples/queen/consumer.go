@@ -1,6 +1,6 @@
-// Pops events, and pushes a receipt of each to another queue, exactly once: what
-// was handled is acknowledged in the transaction that pushes what comes of it.
-// SIGTERM ends it when what it has in hand is done.
+// Pops events, and pushes a receipt for each to another queue, exactly once: one
+// transaction acknowledges the handled events and pushes their receipts.
+// On SIGTERM, it finishes the work in progress and exits.
 //
 //	QUEEN_URL=http://127.0.0.1:8080 QUEEN_KEY=qk_... \
 //	go run consumer.go events billing receipts
@@ -79,18 +79,18 @@ func once(ctx context.Context, timeout time.Duration, method, path string, text 
 	}
 	defer response.Body.Close()
 	if response.StatusCode == 204 {
-		return false, 0, nil // nothing there, and no body
+		return false, 0, nil // no messages, so no body
 	}
 	if response.StatusCode < 300 {
 		return true, 0, json.NewDecoder(response.Body).Decode(answer)
 	}
-	// 0 of a date, as some proxies have it
+	// a proxy may send a date, which counts as 0
 	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
 	return response.StatusCode == 429 || response.StatusCode >= 500,
 		math.Min(float64(seconds), 60), fmt.Errorf("%s: %s", path, response.Status)
 }
 
-// within a minute, also when it is to stop
+// Retries for up to a minute, also during shutdown.
 func post(path string, body, answer interface{}) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -113,7 +113,7 @@ func handle(data json.RawMessage) (object, error) {
 	return object{"id": event.ID, "charged": *event.Amount}, nil
 }
 
-// Work may take longer than the lease: it is extended meanwhile.
+// Extends the lease while the work runs.
 func extend(id string, ended chan struct{}) {
 	ticker := time.NewTicker(time.Duration(lease) * time.Second / 3)
 	defer ticker.Stop()
@@ -135,8 +135,8 @@ func handleAll(stop context.Context, group, results string, p popped) error {
 	defer close(ended)
 
 	items := []object{}
-	completed := map[string]object{} // the last one of each partition, which stands for all before it
-	held := map[string]object{}      // the first one of each that was not handled: all behind it waits
+	completed := map[string]object{} // each partition's last handled message; its ack covers the earlier ones
+	held := map[string]object{}      // each partition's first unhandled message; the later ones wait
 	for _, m := range p.Messages {
 		if held[m.PartitionID] != nil {
 			continue
@@ -156,7 +156,7 @@ func handleAll(stop context.Context, group, results string, p popped) error {
 		}
 		items = append(items, object{"queue": results, "partition": m.Partition,
 			"payload": payload,
-			// the same when this is asked again
+			// a retry has the same id, and is deduplicated
 			"transactionId": p.LeaseID + "-" + m.TransactionID})
 		ack["status"] = "completed"
 		completed[m.PartitionID] = ack
@@ -174,8 +174,8 @@ func handleAll(stop context.Context, group, results string, p popped) error {
 			"requiredLeases": []string{p.LeaseID}}, &answer); err != nil {
 			return err
 		}
-		// "duplicate": an earlier try went through, and its answer was lost. All else
-		// means that nothing was done, and that the messages come again.
+		// "duplicate": an earlier attempt succeeded, and its response was lost. Any other
+		// reason means that nothing changed, and the messages are redelivered.
 		if !answer.Success && answer.Reason != "duplicate" {
 			return errors.New(answer.Error)
 		}
@@ -208,7 +208,7 @@ func main() {
 		}
 		if len(p.Messages) > 0 {
 			if err := handleAll(stop, group, results, p); err != nil {
-				log.Print(err) // what is not acknowledged comes again
+				log.Print(err) // unacknowledged messages are redelivered
 			}
 		}
 	}

@@ -1,6 +1,6 @@
-# Pops events, and pushes a receipt of each to another queue, exactly once: what
-# was handled is acknowledged in the transaction that pushes what comes of it.
-# SIGTERM ends it when what it has in hand is done.
+# Pops events, and pushes a receipt for each to another queue, exactly once: one
+# transaction acknowledges the handled events and pushes their receipts.
+# On SIGTERM, it finishes the work in progress and exits.
 #
 #   QUEEN_URL=http://127.0.0.1:8080 QUEEN_KEY=qk_... \
 #   python3 consumer.py events billing receipts
@@ -56,10 +56,10 @@ def call(method, path, body=None, timeout=10):
             if error.code != 429 and error.code < 500:
                 raise
             after = error.headers.get("Retry-After", "")
-            if after.isdecimal():                              # else a date, of a proxy
+            if after.isdecimal():                              # a proxy may send a date
                 pause = max(pause, min(float(after), 60))
         except (OSError, ValueError, http.client.HTTPException):
-            pass                                   # no answer, or a part of one
+            pass                                   # no complete response
         if stopping and attempt >= 3:
             raise Stop
         time.sleep(pause)
@@ -72,7 +72,7 @@ def handle(event):
     return {"id": event["id"], "charged": charged}
 
 
-# Work may take longer than the lease: it is extended meanwhile.
+# Extends the lease while the work runs.
 def extend(lease, ended):
     while not ended.wait(LEASE / 3):
         try:
@@ -86,8 +86,8 @@ def handle_all(lease, messages):
     extender = threading.Thread(target=extend, args=(lease, ended))
     extender.start()
     items = []
-    completed = {}      # the last one of each partition, which stands for all before it
-    held = {}           # the first one of each that was not handled: all behind it waits
+    completed = {}      # each partition's last handled message; its ack covers the earlier ones
+    held = {}           # each partition's first unhandled message; the later ones wait
     for message in messages:
         partition = message["partitionId"]
         if partition in held:
@@ -101,7 +101,7 @@ def handle_all(lease, messages):
             items.append({
                 "queue": RESULTS, "partition": message["partition"],
                 "payload": handle(message["data"]),
-                # the same when this is asked again
+                # a retry has the same id, and is deduplicated
                 "transactionId": f"{lease}-{message['transactionId']}"})
             completed[partition] = {**ack, "status": "completed"}
         except Exception as error:
@@ -112,8 +112,8 @@ def handle_all(lease, messages):
         answer = call("POST", "/transaction", {
             "operations": [{"type": "push", "items": items}, *completed.values()],
             "requiredLeases": [lease]})
-        # "duplicate": an earlier try went through, and its answer was lost. All else
-        # means that nothing was done, and that the messages come again.
+        # "duplicate": an earlier attempt succeeded, and its response was lost. Any other
+        # reason means that nothing changed, and the messages are redelivered.
         if not answer["success"] and answer["reason"] != "duplicate":
             print(answer["error"], file=sys.stderr)
             return

@@ -54,7 +54,7 @@ func push(items []item) (results []result, err error) {
 				return nil, fmt.Errorf("push: %s", response.Status)
 			default:
 				err = fmt.Errorf("push: %s", response.Status)
-				// 0 of a date, as some proxies have it
+				// a proxy may send a date, which counts as 0
 				after, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32)
 				pause = math.Max(pause, math.Min(float64(after), 60))
 			}

@@ -29,10 +29,10 @@ def push(items):
             if error.code != 429 and error.code < 500:
                 raise
             after = error.headers.get("Retry-After", "")
-            if after.isdecimal():                              # else a date, of a proxy
+            if after.isdecimal():                              # a proxy may send a date
                 pause = max(pause, min(float(after), 60))
         except (OSError, ValueError, http.client.HTTPException):
-            pass                                   # no answer, or a part of one
+            pass                                   # no complete response
         time.sleep(pause)
         attempt += 1
 

@@ -1,5 +1,5 @@
-// Takes the deliveries of a push subscription, behind a server that has the
-// certificate. SIGTERM ends it when what it has in hand is done.
+// Receives the deliveries of a push subscription, behind a proxy that terminates TLS.
+// On SIGTERM, it finishes the requests in progress and exits.
 //
 //	SIGNING_SECRETS=whsec_... PORT=8081 go run endpoint.go
 package main
@@ -30,7 +30,8 @@ type message struct {
 	Body      string `json:"body"`
 }
 
-// EZGH-Signature: t=1791997360,v1=5f0c...: of these bytes, within five minutes
+// Verifies EZGH-Signature (t=1791997360,v1=5f0c...) over the raw body. Its timestamp
+// must be within five minutes of this clock.
 func genuine(header string, body []byte, secrets []string) bool {
 	stamp := ""
 	signatures := [][]byte{}
@@ -70,8 +71,8 @@ func genuine(header string, body []byte, secrets []string) bool {
 	return false
 }
 
-// Delivery is at least once, so an order whose id is known is done; with a
-// database, do the work and keep the id in one transaction.
+// Delivery is at least once, so skip an order whose id is already stored. With a
+// database, store the result and the id in one transaction.
 type ledger struct {
 	sync.Mutex
 	file *os.File
@@ -111,7 +112,7 @@ func (l *ledger) handle(m message) error {
 }
 
 func main() {
-	secrets := strings.Fields(os.Getenv("SIGNING_SECRETS")) // during a rotation both, new and old
+	secrets := strings.Fields(os.Getenv("SIGNING_SECRETS")) // during a rotation, the new and the old one
 	name, port := os.Getenv("DONE"), os.Getenv("PORT")
 	if name == "" {
 		name = "done.txt"
@@ -137,7 +138,7 @@ func main() {
 			http.Error(w, "", http.StatusBadRequest)
 			return
 		}
-		failed := []string{} // these come again, all others are acknowledged
+		failed := []string{} // these messages are redelivered, and the others are acknowledged
 		for _, m := range delivery.Messages {
 			if err := l.handle(m); err != nil {
 				log.Print(m.MessageID, " ", err)

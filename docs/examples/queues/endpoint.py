@@ -1,5 +1,5 @@
-# Takes the deliveries of a push subscription, behind a server that has the
-# certificate. SIGTERM ends it when what it has in hand is done.
+# Receives the deliveries of a push subscription, behind a proxy that terminates TLS.
+# On SIGTERM, it finishes the requests in progress and exits.
 #
 #   SIGNING_SECRETS=whsec_... PORT=8081 python3 endpoint.py
 
@@ -15,12 +15,13 @@ import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-SECRETS = os.environ["SIGNING_SECRETS"].split()       # during a rotation both, new and old
+SECRETS = os.environ["SIGNING_SECRETS"].split()       # during a rotation, the new and the old one
 DONE = os.environ.get("DONE", "done.sqlite")
-LIMIT = 16 << 20                                               # bytes of a request
+LIMIT = 16 << 20                                               # maximum bytes per request
 
 
-# EZGH-Signature: t=1791997360,v1=5f0c...: of these bytes, within five minutes
+# Verifies EZGH-Signature (t=1791997360,v1=5f0c...) over the raw body. Its timestamp
+# must be within five minutes of this clock.
 def genuine(header, body):
     parts = [part.strip().partition("=") for part in header.split(",")]
     times = [value for name, _, value in parts if name == "t"]
@@ -35,8 +36,8 @@ def genuine(header, body):
     return False
 
 
-# Delivery is at least once, so an order whose id is known is done: the work and its
-# id are one transaction.
+# Delivery is at least once, so skip an order whose id is already stored. Store the
+# result and the id in one transaction.
 def handle(database, message):
     json.loads(message["body"])                                            # your code
     with database:
@@ -55,7 +56,7 @@ class Endpoint(BaseHTTPRequestHandler):
             self.send_error(401)
             return
         database = sqlite3.connect(DONE)
-        failed = []                          # these come again, all others are acknowledged
+        failed = []    # these messages are redelivered, and the others are acknowledged
         for message in json.loads(body)["messages"]:
             try:
                 handle(database, message)
@@ -76,7 +77,7 @@ database.execute("CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, body T
 database.close()
 
 server = ThreadingHTTPServer(("127.0.0.1", int(os.environ.get("PORT", 8081))), Endpoint)
-server.daemon_threads = False                                  # server_close() waits for them
+server.daemon_threads = False                                  # server_close() waits for requests
 signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
 server.serve_forever()
 server.server_close()
