@@ -164,8 +164,8 @@ queues_push_allow_http public 10.0.0.0/8; queues_push_allow_port 8080;
   ::subscribe('d', '"url":"http://a.example.com:8080/"') ]
 --- error_code eval: [ (400) x 6, 201, 201 ]
 --- response_body_like eval
-[ 'port 80 or', 'public DNS name', 'single label', 'not an IP address', 'begin with https', 'localhost',
-  ('"url":"http://a') x 2 ]
+[ 'port 80 or', 'public DNS name', 'single label', 'not an IP address',
+  ('must not point to localhost, unless nginx has queues_push_allow_localhost') x 2, ('"url":"http://a') x 2 ]
 
 
 

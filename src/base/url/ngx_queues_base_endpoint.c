@@ -6,6 +6,13 @@
 #define NGX_QUEUES_BASE_ENDPOINT_INTERNAL                                     \
     "; for an internal service, use a location target (queues_push_target)"
 
+#define NGX_QUEUES_BASE_ENDPOINT_LOOPBACK                                     \
+    "must not point to localhost, unless nginx has queues_push_allow_localhost"
+
+#define NGX_QUEUES_BASE_ENDPOINT_NUMERIC                                      \
+    "must have a DNS name, not an IP address (localhost needs "               \
+    "queues_push_allow_localhost)" NGX_QUEUES_BASE_ENDPOINT_INTERNAL
+
 
 #define NGX_QUEUES_BASE_ENDPOINT_PORT    443
 #define NGX_QUEUES_BASE_ENDPOINT_PLAIN   80
@@ -106,8 +113,7 @@ ngx_queues_base_endpoint_read(ngx_str_t *url, ngx_queues_base_rules_t *rules,
     if (p < end && *p == '[') {
 
         if (!pubsub) {
-            return "must have a DNS name, not an IP address"
-                   NGX_QUEUES_BASE_ENDPOINT_INTERNAL;
+            return NGX_QUEUES_BASE_ENDPOINT_NUMERIC;
         }
 
         colon = ngx_queues_base_endpoint_find(p, end, "]");
@@ -149,7 +155,8 @@ ngx_queues_base_endpoint_read(ngx_str_t *url, ngx_queues_base_rules_t *rules,
         }
 
         if (!endpoint->remote_http && !rules->localhost) {
-            return "must begin with https://" NGX_QUEUES_BASE_ENDPOINT_INTERNAL;
+            return NGX_QUEUES_BASE_ENDPOINT_LOOPBACK
+                   NGX_QUEUES_BASE_ENDPOINT_INTERNAL;
         }
     }
 
@@ -360,8 +367,7 @@ ngx_queues_base_endpoint_host(ngx_str_t *host)
     /* inet_aton() reads such a name as an IPv4 address, and so do resolvers */
 
     if (ngx_queues_base_endpoint_number(label, last)) {
-        return "must have a DNS name, not an IP address"
-               NGX_QUEUES_BASE_ENDPOINT_INTERNAL;
+        return NGX_QUEUES_BASE_ENDPOINT_NUMERIC;
     }
 
     return NULL;
@@ -436,7 +442,7 @@ ngx_queues_base_endpoint_allowed(ngx_queues_base_endpoint_t *endpoint,
                    "127.0.0.0/8 or [::1]" NGX_QUEUES_BASE_ENDPOINT_INTERNAL;
         }
 
-        return rules->localhost ? NULL : "must not point to localhost";
+        return rules->localhost ? NULL : NGX_QUEUES_BASE_ENDPOINT_LOOPBACK;
     }
 
     if (endpoint->naddress == 0) {
@@ -446,7 +452,7 @@ ngx_queues_base_endpoint_allowed(ngx_queues_base_endpoint_t *endpoint,
     if (!ngx_queues_base_address_permitted(endpoint->address,
                                            endpoint->naddress, rules))
     {
-        return localhost ? "must not point to localhost"
+        return localhost ? NGX_QUEUES_BASE_ENDPOINT_LOOPBACK
                          : "must not have a non-public IP address";
     }
 
@@ -488,7 +494,7 @@ ngx_queues_base_endpoint_forbidden(ngx_str_t *host,
     if (ngx_queues_base_endpoint_under(host,
                                        &ngx_queues_base_endpoint_localhost))
     {
-        return rules->localhost ? NULL : "must not point to localhost";
+        return rules->localhost ? NULL : NGX_QUEUES_BASE_ENDPOINT_LOOPBACK;
     }
 
     for (entry = ngx_queues_base_endpoint_domains; entry->len; entry++) {
