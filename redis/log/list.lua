@@ -5,7 +5,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Group = require('lib.report'), require('log.group')
 local Lane, Log = require('log.lane'), require('log.log')
 local LogQueue, Recover = require('log.queue'), require('log.recover')
-local Page = require('lib.page')
+local Page, LogFilter = require('lib.page'), require('log.filter')
 local call, table_remove, min = redis.call, table.remove, math.min
 
 local PAGE = 100            -- queues of a call
@@ -83,16 +83,16 @@ end)
 
 
 -- log_queues: the queues of a project, in order of their names.
--- At most 100, as in log_get.
+-- At most 100, as in log_get.  If more is 1, the list continues after last.
+-- limit and offset count candidates, so with two filters a page can be short.
 -- Cost: O(offset + limit + log).
 function LogList.log_queues(root, args)
     local c, limit = Log.call(root), min(args.limit, PAGE)
-    local names = Recover.names_after(root, args.after, limit + 1,
-                                      args.offset or 0)
-    local out = { names[limit + 1] and 1 or 0 }
+    local names = LogFilter.candidates(root, args, limit + 1, args.offset)
+    local out = { names[limit + 1] and 1 or 0, names[limit] or '' }
 
     for i = 1, min(limit, #names) do
-        local t = Log.listed(c, names[i])
+        local t = LogFilter.matching_log(c, args, names[i])
 
         if t then
             out[#out + 1] = names[i]

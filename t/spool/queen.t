@@ -16,7 +16,8 @@ use NgxQueues::Wait;
 
 my $key = NgxQueues::Jwt->secret;
 my $spool = NgxQueues::Spool->new(workers => 1, http => 'queues_jwt_key ' . $key->public . ';',
-    server => 'location /other/ { rewrite ^/other(.*) $1 break; queues_queen_api acme/other; }');
+    server => 'location /other/ { rewrite ^/other(.*) $1 break; queues_queen_api acme/other; }'
+              . 'location /off/ { rewrite ^/off(.*) $1 break; queues_queen_api acme/shop; queues_spool off; }');
 my $token = $key->token(NgxQueues::Jwt::claims(role => 'admin', sub => 'producer'));
 my $queen = NgxQueues::Queen->new($spool, client => $spool->client(key => $token));
 my $redis = $spool->redis;
@@ -201,6 +202,33 @@ subtest 'nothing overtakes a spooled push' => sub {
     ok(transaction($push)->{json}{success}, 'and a transaction');
     is(push_items(item('order', 'last')), 'stored', 'maintenance mode spools nothing');
     is(payloads('order') =~ tr/.//dr, 'spooled large transaction last', 'all are in order');
+};
+
+subtest "the buffers count one project's pushes" => sub {
+    my $await = sub {
+        my ($prefix, $expected) = @_;
+
+        return wait_for { $spool->client->get("$prefix/api/v1/status/buffers")->{body} eq "{$expected,\"worker\":0}" };
+    };
+
+    $redis->shutdown;
+    $queen->push('counted', 1 .. 3);
+    $spool->post('/other/api/v1/push', { items => [item('counted', 1)] });
+    is($spool->post('/inbox', 'a'), 'spooled', 'an inbox has a file too');
+
+    ok($await->('', '"pending":3,"failed":0,"dbHealthy":false'), 'while Redis is down');
+    ok($await->('/other', '"pending":1,"failed":0,"dbHealthy":false'), 'another project');
+    ok($await->('/off', '"pending":3,"failed":0,"dbHealthy":false'), 'a location that spools nothing itself');
+    is(join(' ', map { $spool->client(key => undef)->get("/other/$_")->{status} } qw/status health/), '200 503',
+       'the node is alive, but not ready');
+
+    my ($file) = $spool->unsent('');
+
+    truncate $file, (-s $file) - 1 or die "truncate: $!\n";
+    $redis->start;
+
+    ok($await->('', '"pending":0,"failed":3,"dbHealthy":true'), 'a damaged file counts as failed');
+    ok($await->('/other', '"pending":0,"failed":0,"dbHealthy":true'), 'only in its project');
 };
 
 $spool->finish;

@@ -59,6 +59,7 @@ void ngx_queues_api_queen_ack_batch(ngx_queues_api_t *api);
 void ngx_queues_api_queen_tx(ngx_queues_api_t *api);
 void ngx_queues_api_queen_extend(ngx_queues_api_t *api);
 void ngx_queues_api_queen_health(ngx_queues_api_t *api);
+void ngx_queues_api_queen_alive(ngx_queues_api_t *api);
 void ngx_queues_api_queen_configure(ngx_queues_api_t *api);
 void ngx_queues_api_queen_delete(ngx_queues_api_t *api);
 void ngx_queues_api_queen_dead(ngx_queues_api_t *api);
@@ -73,6 +74,7 @@ void ngx_queues_api_queen_queue(ngx_queues_api_t *api);
 void ngx_queues_api_queen_depth(ngx_queues_api_t *api);
 void ngx_queues_api_queen_labels(ngx_queues_api_t *api);
 void ngx_queues_api_queen_overview(ngx_queues_api_t *api);
+void ngx_queues_api_queen_analytics(ngx_queues_api_t *api);
 void ngx_queues_api_queen_messages(ngx_queues_api_t *api);
 void ngx_queues_api_queen_message(ngx_queues_api_t *api);
 void ngx_queues_api_queen_message_delete(ngx_queues_api_t *api);
@@ -82,6 +84,8 @@ void ngx_queues_api_queen_trace_names(ngx_queues_api_t *api);
 void ngx_queues_api_queen_traces_named(ngx_queues_api_t *api);
 void ngx_queues_api_queen_traces(ngx_queues_api_t *api);
 void ngx_queues_api_queen_switch(ngx_queues_api_t *api);
+void ngx_queues_api_queen_buffers(ngx_queues_api_t *api);
+void ngx_queues_api_queen_refresh(ngx_queues_api_t *api);
 void ngx_queues_api_queen_metrics(ngx_queues_api_t *api);
 void ngx_queues_api_queen_prometheus(ngx_queues_api_t *api);
 
@@ -113,6 +117,10 @@ ngx_int_t ngx_queues_api_queen_query(ngx_queues_api_t *api,
 ngx_int_t ngx_queues_api_queen_read_raw(ngx_queues_api_input_t *in,
     void *member);
 ngx_int_t ngx_queues_api_queen_read_name(ngx_queues_api_input_t *in,
+    void *member);
+
+/* uint64_t, the timestamp "from" or "to" in ms */
+ngx_int_t ngx_queues_api_queen_read_bound(ngx_queues_api_input_t *in,
     void *member);
 
 /* uint64_t, clamped to the field's range */

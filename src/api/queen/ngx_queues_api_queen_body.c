@@ -117,6 +117,18 @@ ngx_queues_api_queen_read_name(ngx_queues_api_input_t *in, void *member)
 
 
 ngx_int_t
+ngx_queues_api_queen_read_bound(ngx_queues_api_input_t *in, void *member)
+{
+    if (ngx_queues_base_moment_parse(&in->value.raw, member) == NGX_OK) {
+        return NGX_OK;
+    }
+
+    return ngx_queues_api_invalid(in->api, "from and to must be timestamps "
+                                  "such as 2026-10-13T17:02:40Z");
+}
+
+
+ngx_int_t
 ngx_queues_api_queen_read_clamped(ngx_queues_api_input_t *in, void *member)
 {
     uint64_t    n;

@@ -1,7 +1,7 @@
 
 /*
  * The switches of maintenance.  That of pushes is only stored and reported:
- * queues_spool takes a push only if Redis cannot.
+ * queues_spool takes a push only if Redis cannot.  Also the state of that spool.
  */
 
 #include "ngx_queues_api_queen.h"
@@ -23,11 +23,9 @@ ngx_queues_api_queen_switched(ngx_queues_api_t *api,
     ngx_uint_t is_healthy = !(folder && ngx_queues_spool_is_failing());
 
     ngx_queues_json_t          out;
-    ngx_queues_spool_status_t  spool = { .unstored_messages = 0 };
+    ngx_queues_spool_status_t  spool;
 
-    if (folder) {
-        ngx_queues_spool_status(folder, &spool);
-    }
+    ngx_queues_spool_logs_status(api->op->note->names, &spool);
 
     ngx_queues_api_begin(api, &out, 0);
 
@@ -85,5 +83,51 @@ ngx_queues_api_queen_switch(ngx_queues_api_t *api)
     if (ngx_queues_api_queen_any(api) == NGX_OK) {
         ngx_queues_api_invoke(api, ngx_queues_store_log_switch, &args,
                               ngx_queues_api_queen_switched);
+    }
+}
+
+
+static void
+ngx_queues_api_queen_buffers_respond(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_json_t          out;
+    ngx_queues_spool_status_t  spool;
+
+    ngx_queues_spool_logs_status(api->op->note->names, &spool);
+
+    ngx_queues_api_begin(api, &out, 0);
+    ngx_queues_json_uint(&out, "pending", spool.unstored_messages);
+    ngx_queues_json_uint(&out, "failed", spool.rejected_messages);
+    ngx_queues_json_bool(&out, "dbHealthy",
+                         result->code == NGX_QUEUES_STORE_OK);
+
+    /* all workers share the spool */
+
+    ngx_queues_json_uint(&out, "worker", 0);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
+}
+
+
+/* Responds also while Redis is down, when the spool matters most. */
+
+void
+ngx_queues_api_queen_buffers(ngx_queues_api_t *api)
+{
+    if (ngx_queues_api_queen_any(api) == NGX_OK) {
+        ngx_queues_api_ping(api, ngx_queues_api_queen_buffers_respond);
+    }
+}
+
+
+/* Each figure is read when it is requested, so there is nothing to refresh. */
+
+void
+ngx_queues_api_queen_refresh(ngx_queues_api_t *api)
+{
+    static u_char  body[] = "{\"success\":true}";
+
+    if (ngx_queues_api_queen_any(api) == NGX_OK) {
+        ngx_queues_api_answer(api, NGX_HTTP_OK, body, body + sizeof(body) - 1);
     }
 }

@@ -17,18 +17,6 @@ typedef struct {
 } ngx_queues_api_queen_messages_t;
 
 
-static ngx_int_t
-ngx_queues_api_queen_read_bound(ngx_queues_api_input_t *in, void *member)
-{
-    if (ngx_queues_base_moment_parse(&in->value.raw, member) == NGX_OK) {
-        return NGX_OK;
-    }
-
-    return ngx_queues_api_invalid(in->api, "from and to must be timestamps "
-                                  "such as 2026-10-13T17:02:40Z");
-}
-
-
 static const ngx_queues_api_field_t  ngx_queues_api_queen_period_query[] = {
     ngx_queues_api_field("from", ngx_queues_api_queen_read_bound,
                          ngx_queues_log_filter_t, from),

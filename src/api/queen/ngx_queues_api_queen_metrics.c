@@ -312,3 +312,14 @@ ngx_queues_api_queen_health(ngx_queues_api_t *api)
 {
     ngx_queues_api_ping(api, ngx_queues_api_queen_health_done);
 }
+
+
+/* For liveness probes, so it does not depend on Redis. */
+
+void
+ngx_queues_api_queen_alive(ngx_queues_api_t *api)
+{
+    static u_char  body[] = "{\"status\":\"ok\"}";
+
+    ngx_queues_api_answer(api, NGX_HTTP_OK, body, body + sizeof(body) - 1);
+}

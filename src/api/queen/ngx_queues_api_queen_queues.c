@@ -14,12 +14,32 @@
 typedef struct {
     ngx_queues_log_filter_t  filter;
     ngx_uint_t               status;    /* of /status, not /resources */
+    ngx_queues_json_t        out;
+
+    /* of a list */
+    ngx_uint_t               is_sparse; /* nginx applies offset and limit */
+    uint64_t                 matches;
+    ngx_str_t                last;      /* the name that fills the response */
 
     /* of one queue, between the two calls */
-    ngx_queues_json_t        out;
     ngx_queues_log_counts_t  counts;
     uint64_t                 pending;
 } ngx_queues_api_queen_queues_t;
+
+
+static void ngx_queues_api_queen_queues_fetch(ngx_queues_api_t *api,
+    ngx_str_t *after);
+
+
+static const ngx_queues_api_field_t  ngx_queues_api_queen_status_query[] = {
+    ngx_queues_api_field("queue", ngx_queues_api_queen_read_name,
+                         ngx_queues_log_filter_t, name),
+    ngx_queues_api_field("namespace", ngx_queues_api_queen_read_name,
+                         ngx_queues_log_filter_t, namespace),
+    ngx_queues_api_field("task", ngx_queues_api_queen_read_name,
+                         ngx_queues_log_filter_t, task),
+    ngx_queues_api_null_field
+};
 
 
 /* all messages, if queue mode has not been used */
@@ -42,7 +62,7 @@ ngx_queues_api_queen_put_counts(ngx_queues_json_t *out, uint64_t total,
 
 /* Returns NULL after an error response. */
 
-static ngx_queues_log_filter_t *
+static ngx_queues_api_queen_queues_t *
 ngx_queues_api_queen_queues_read(ngx_queues_api_t *api, uint64_t max)
 {
     ngx_queues_api_queen_queues_t  *ctx;
@@ -58,7 +78,7 @@ ngx_queues_api_queen_queues_read(ngx_queues_api_t *api, uint64_t max)
     ctx->filter.name = api->queue;
     ctx->status = (ngx_strstr(api->route->path.data, "/status/") != NULL);
 
-    return &ctx->filter;
+    return ctx;
 }
 
 
@@ -83,59 +103,126 @@ ngx_queues_api_queen_put_summary(ngx_queues_json_t *out,
 }
 
 
-/* Lists the queues that the principal may see, so a page may be short. */
-
 static void
-ngx_queues_api_queen_queues_respond(ngx_queues_api_t *api,
-    ngx_queues_store_result_t *result)
+ngx_queues_api_queen_queues_respond(ngx_queues_api_t *api, ngx_str_t *next)
 {
-    ngx_queues_log_summaries_t *reply = result->reply;
-    ngx_queues_log_summary_t *rows = reply->logs.elts;
     ngx_queues_api_queen_queues_t *ctx = api->data;
 
-    ngx_str_t          last = ngx_null_string;
-    ngx_uint_t         i;
-    ngx_queues_json_t  out;
+    ngx_queues_json_end_array(&ctx->out);
 
-    ngx_queues_api_begin(api, &out, 0);
-    ngx_queues_json_array(&out, "queues");
+    if (ctx->status) {
+        ngx_queues_api_queen_put_page(&ctx->out, &ctx->filter);
+    }
 
-    for (i = 0; i < reply->logs.nelts; i++) {
-        last = rows[i].name;
+    if (next) {
+        ngx_queues_json_escaped(&ctx->out, "next", next);
 
-        if (ngx_queues_api_permits(api, NULL, &last)) {
-            ngx_queues_api_queen_put_summary(&out, &rows[i]);
+    } else {
+        ngx_queues_json_null(&ctx->out, "next");
+    }
+
+    ngx_queues_api_end(api, NGX_HTTP_OK, &ctx->out);
+}
+
+
+static void
+ngx_queues_api_queen_queues_page(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
+{
+    ngx_queues_log_summaries_t *page = result->reply;
+    ngx_queues_log_summary_t *row = page->logs.elts;
+    ngx_queues_api_queen_queues_t *ctx = api->data;
+    uint64_t skipped = ctx->is_sparse ? ctx->filter.offset : 0;
+    uint64_t end = skipped + ctx->filter.limit;
+
+    ngx_uint_t  i;
+
+    for (i = 0; i < page->logs.nelts; i++, row++) {
+        if (!ngx_queues_api_permits(api, NULL, &row->name)
+            || ++ctx->matches <= skipped)
+        {
+            continue;
+        }
+
+        if (ctx->matches > end) {
+            ngx_queues_api_queen_queues_respond(api, &ctx->last);
+            return;
+        }
+
+        ngx_queues_api_queen_put_summary(&ctx->out, row);
+
+        if (ctx->matches == end) {
+            ctx->last = row->name;
+
+            if (ngx_queues_text_keep(api->op->pool, &ctx->last) != NGX_OK) {
+                ngx_queues_api_no_memory(api);
+                return;
+            }
         }
     }
 
-    ngx_queues_json_end_array(&out);
+    if (!page->more) {
+        ngx_queues_api_queen_queues_respond(api, NULL);
 
-    if (ctx->status) {
-        ngx_queues_api_queen_put_page(&out, &ctx->filter);
+    } else if (!ctx->is_sparse) {
+        ngx_queues_api_queen_queues_respond(api, &page->last);
+
+    } else if (!ngx_queues_api_abandoned(api)) {
+        ngx_queues_api_queen_queues_fetch(api, &page->last);
+    }
+}
+
+
+static void
+ngx_queues_api_queen_queues_fetch(ngx_queues_api_t *api, ngx_str_t *after)
+{
+    ngx_queues_api_queen_queues_t *ctx = api->data;
+    ngx_queues_log_filter_t filter = ctx->filter;
+
+    filter.after = *after;
+
+    if (ctx->is_sparse) {
+        filter.offset = 0;
+        filter.limit = NGX_QUEUES_API_QUEEN_QUEUES_MAX;
     }
 
-    if (reply->more) {
-        ngx_queues_json_escaped(&out, "next", &last);
-
-    } else {
-        ngx_queues_json_null(&out, "next");
-    }
-
-    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
+    ngx_queues_api_invoke(api, ngx_queues_store_log_queues, &filter,
+                          ngx_queues_api_queen_queues_page);
 }
 
 
 void
 ngx_queues_api_queen_queues(ngx_queues_api_t *api)
 {
-    ngx_queues_log_filter_t  *filter;
+    ngx_queues_api_queen_queues_t  *ctx;
 
-    filter = ngx_queues_api_queen_queues_read(api,
-                                              NGX_QUEUES_API_QUEEN_QUEUES_MAX);
-    if (filter) {
-        ngx_queues_api_invoke(api, ngx_queues_store_log_queues, filter,
-                              ngx_queues_api_queen_queues_respond);
+    ctx = ngx_queues_api_queen_queues_read(api,
+                                           NGX_QUEUES_API_QUEEN_QUEUES_MAX);
+    if (ctx == NULL) {
+        return;
     }
+
+    /* as in Queen, /resources/queues has no filters */
+
+    if (ctx->status
+        && ngx_queues_api_queen_query(api, ngx_queues_api_queen_status_query,
+                                      &ctx->filter)
+           != NGX_OK)
+    {
+        return;
+    }
+
+    /*
+     * No index of Redis has the logs with both labels, or those that a key may
+     * read.  Neither "next" nor "offset" may reveal the others.
+     */
+
+    ctx->is_sparse = api->scope != NGX_QUEUES_BASE_GLOB_ALL
+                     || (ctx->filter.namespace.len && ctx->filter.task.len);
+
+    ngx_queues_api_begin(api, &ctx->out, 0);
+    ngx_queues_json_array(&ctx->out, "queues");
+    ngx_queues_api_queen_queues_fetch(api, &ctx->filter.after);
 }
 
 

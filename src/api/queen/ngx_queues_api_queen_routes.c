@@ -58,6 +58,9 @@ const ngx_queues_api_route_t  ngx_queues_api_queen_routes[] = {
     ngx_queues_queen_get("/health", "QueenHealth", "",
                          ngx_queues_api_queen_health),
 
+    ngx_queues_queen_get("/status", "QueenAlive", "",
+                         ngx_queues_api_queen_alive),
+
     ngx_queues_queen_post("/api/v1/configure", "QueenConfigure",
                           "queen.use.configure", ngx_queues_api_queen_configure,
                           .max = NGX_QUEUES_API_SMALL_BODY),
@@ -138,6 +141,16 @@ const ngx_queues_api_route_t  ngx_queues_api_queen_routes[] = {
 
     ngx_queues_queen_get("/api/v1/status", "QueenOverview",
                          "queen.read.overview", ngx_queues_api_queen_overview),
+
+    ngx_queues_queen_get("/api/v1/status/analytics", "QueenAnalytics",
+                         "queen.read.overview", ngx_queues_api_queen_analytics),
+
+    ngx_queues_queen_get("/api/v1/status/buffers", "QueenBuffers",
+                         "queen.read.overview", ngx_queues_api_queen_buffers),
+
+    ngx_queues_queen_route(NGX_HTTP_POST, "/api/v1/stats/refresh",
+                           "QueenRefreshStats", "queen.admin.maintenance",
+                           ngx_queues_api_queen_refresh),
 
     ngx_queues_queen_get("/api/v1/messages", "QueenMessages",
                          "queen.read.messages", ngx_queues_api_queen_messages),

@@ -165,6 +165,38 @@ const ngx_queues_function_t  ngx_queues_store_log_messages_function = {
 };
 
 
+static const ngx_queues_column_t  ngx_queues_log_count_position_columns[] = {
+    ngx_queues_column(ngx_queues_log_count_position_t, after, TEXT),
+    ngx_queues_column(ngx_queues_log_count_position_t, log_id, TEXT),
+    ngx_queues_column(ngx_queues_log_count_position_t, partition, UINT),
+    ngx_queues_column(ngx_queues_log_count_position_t, offset, UINT),
+    ngx_queues_null_column
+};
+
+
+const ngx_queues_function_t  ngx_queues_store_log_volume_function = {
+    .name = "log_volume",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_volume_query_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_volume_query_t, namespace, TEXT),
+        ngx_queues_column(ngx_queues_log_volume_query_t, task, TEXT),
+        ngx_queues_column(ngx_queues_log_volume_query_t, from, UINT),
+        ngx_queues_column(ngx_queues_log_volume_query_t, to, UINT),
+        ngx_queues_column(ngx_queues_log_volume_query_t, step, UINT),
+        ngx_queues_column_struct(ngx_queues_log_volume_query_t, position,
+                                 ngx_queues_log_count_position_columns)),
+    .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_volume_t, more, FLAG),
+        ngx_queues_column_struct(ngx_queues_log_volume_t, position,
+                                 ngx_queues_log_count_position_columns),
+        ngx_queues_column_rows(ngx_queues_log_volume_t, intervals, ROWS,
+            ngx_queues_columns(
+                ngx_queues_column(ngx_queues_log_interval_t, start, UINT),
+                ngx_queues_column(ngx_queues_log_interval_t, messages, UINT))))
+};
+
+
 static const ngx_queues_column_t  ngx_queues_log_trace_name_columns[] = {
     ngx_queues_column_value(name, TEXT),
     ngx_queues_null_column

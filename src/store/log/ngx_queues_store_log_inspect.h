@@ -32,6 +32,26 @@ typedef struct {
 } ngx_queues_log_new_trace_t;
 
 
+/* where a count continues; empty at its start */
+typedef struct {
+    ngx_str_t  after;
+    ngx_str_t  log_id;
+    uint64_t   partition;
+    uint64_t   offset;
+} ngx_queues_log_count_position_t;
+
+
+typedef struct {
+    ngx_str_t                        name;
+    ngx_str_t                        namespace;
+    ngx_str_t                        task;
+    uint64_t                         from;
+    uint64_t                         to;    /* inclusive */
+    uint64_t                         step;  /* ms */
+    ngx_queues_log_count_position_t  position;
+} ngx_queues_log_volume_query_t;
+
+
 /* Replies. */
 
 
@@ -138,6 +158,19 @@ typedef struct {
 
 
 typedef struct {
+    uint64_t  start;
+    uint64_t  messages;
+} ngx_queues_log_interval_t;
+
+
+typedef struct {
+    ngx_uint_t                       more;
+    ngx_queues_log_count_position_t  position;
+    ngx_queues_list_t                intervals;  /* ngx_queues_log_interval_t */
+} ngx_queues_log_volume_t;
+
+
+typedef struct {
     ngx_str_t          id;
     ngx_str_t          type;
     ngx_str_t          data;
@@ -200,6 +233,8 @@ ngx_queues_store_declare(ngx_queues_store_log_message,
     ngx_queues_log_message_ref_t);
 ngx_queues_store_declare(ngx_queues_store_log_messages,
     ngx_queues_log_filter_t);
+ngx_queues_store_declare(ngx_queues_store_log_volume,
+    ngx_queues_log_volume_query_t);
 ngx_queues_store_declare(ngx_queues_store_log_trace,
     ngx_queues_log_new_trace_t);
 ngx_queues_store_declare(ngx_queues_store_log_traces,

@@ -94,9 +94,13 @@ const ngx_queues_function_t  ngx_queues_store_log_queues_function = {
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_log_filter_t, after, TEXT),
         ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-        ngx_queues_column(ngx_queues_log_filter_t, offset, UINT)),
+        ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
+        ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, namespace, TEXT),
+        ngx_queues_column(ngx_queues_log_filter_t, task, TEXT)),
     .reply = ngx_queues_columns(
         ngx_queues_column(ngx_queues_log_summaries_t, more, FLAG),
+        ngx_queues_column(ngx_queues_log_summaries_t, last, TEXT),
         ngx_queues_column_rows(ngx_queues_log_summaries_t, logs, ROWS,
                                ngx_queues_log_summary_columns))
 };

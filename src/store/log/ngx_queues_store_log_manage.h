@@ -126,6 +126,7 @@ typedef struct {
 
 typedef struct {
     ngx_uint_t         more;
+    ngx_str_t          last;  /* the last name that was inspected */
     ngx_queues_list_t  logs;  /* ngx_queues_log_summary_t */
 } ngx_queues_log_summaries_t;
 

@@ -202,10 +202,27 @@ ngx_queues_spool_summarize(ngx_queues_spool_state_t *state,
 
 
 void
-ngx_queues_spool_status(ngx_queues_spool_folder_t *folder,
+ngx_queues_spool_logs_status(ngx_str_t *names,
     ngx_queues_spool_status_t *status)
 {
-    ngx_queues_spool_summarize(folder->state, status);
+    u_char                      buf[NAME_MAX];
+    ngx_str_t                   name = { .data = buf };
+    ngx_queues_spool_folder_t  *folder;
+
+    ngx_memzero(status, sizeof(ngx_queues_spool_status_t));
+
+    if (ngx_queues_spool == NULL) {
+        return;
+    }
+
+    name.len = ngx_snprintf(buf, NAME_MAX, "%V.%V", &names[0], &names[1]) - buf;
+
+    for (folder = ngx_queues_spool->folders; folder; folder = folder->next) {
+        if (ngx_queues_text_equal(&folder->name, &name)) {
+            ngx_queues_spool_summarize(folder->state, status);
+            return;
+        }
+    }
 }
 
 

@@ -23,6 +23,7 @@ sub rows {
     my ($more, @rest) = @{ f(@f) };
     my @rows;
 
+    shift @rest if $f[0] eq 'log_queues';    # the last name
     push @rows, [ splice @rest, 0, $n ] while @rest;
     return ($more, @rows);
 }
@@ -62,7 +63,7 @@ subtest 'queues' => sub {
     is($rows[1][2], $made->[1], 'UUID');
     is(join(' ', map { ref ? $_->[0] : $_ } rows(12, 'log_queues', '', 2)), '1 a.t b', 'a page');
     is(join(' ', map { ref ? $_->[0] : $_ } rows(12, 'log_queues', 'b', 2)), '0 c', 'the next');
-    is(join(' ', map { ref ? $_->[0] : $_ } rows(12, 'log_queues', '', 1, 1)), '1 b', 'by an offset');
+    is(join(' ', map { ref ? $_->[0] : $_ } rows(12, 'log_queues', '', 1, 1, ('') x 3)), '1 b', 'by an offset');
 
     is_deeply([ rows(5, 'log_labels', 'N', '', 10) ],
               [ 0, [ 'a', 1, 2, 4, 3 ], [ 'c', 1, 1, 1, 1 ], [ 'n', 1, 0, 0, 0 ] ], 'namespaces');
@@ -156,6 +157,7 @@ subtest 'with the rights that the documents give' => sub {
                  [ 'log_dead', 'l', 'h', 0, 9 ], [ 'log_message', $q, 1, '1-1' ],
                  [ 'log_messages', 'l', '', '', '', 0, now_ms(), 0, 9 ],
                  [ 'log_messages', '', 'p', 'n2', '', 0, now_ms() - 1, 0, 9 ],
+                 [ 'log_volume', '', 'n2', '', 0, now_ms(), 60_000, '', '', 0, 0 ],
                  [ 'log_trace', $q, 1, '1-1', 'g', 'i', '1', 'id', 'n' ],
                  [ 'log_traces', $q, 1, '1-1' ], [ 'log_traces_named', 'n', 9, 0 ],
                  [ 'log_trace_names', 9, 0 ], [ 'log_retry_dead', $q, 1, '1-1', 'x' ],
