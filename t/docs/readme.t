@@ -1,19 +1,21 @@
 #!/usr/bin/perl
 
-# The first screen of README.md: its configuration and its version.
-# t/docs/run.t runs the README's commands.
+# The configurations and the version of README.md.
+# t/docs/run.t runs its examples, and t/deb/own_nginx.t compiles its nginx.
 
 use strict;
 use warnings;
 
 use Digest::SHA qw/hmac_sha256_hex sha256_hex/;
+use File::Path 'make_path';
 use Test::More;
 
 use NgxQueues::Cli;
 use NgxQueues::Client;
 use NgxQueues::Docs qw/block pages/;
+use NgxQueues::Docs::OwnNginx 'check_own_nginx';
 use NgxQueues::Endpoint;
-use NgxQueues::Process qw/free_port slurp spurt/;
+use NgxQueues::Process qw/free_port reap slurp spawn spurt temp_dir/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
@@ -117,6 +119,30 @@ subtest "the deploy steps of the gates guide" => sub {
 $app->release('events');
 $site->wait_all(\@streams, 60);
 $server->finish;
+
+subtest 'in your own nginx' => sub {
+    my $dir = temp_dir();
+    my $prefix = "$dir/run/nginx";
+    my $module = $ENV{NGX_QUEUES_MODULE};
+    my $paths = join ' ', 'access_log off;', map { "${_}_temp_path $_;" } qw/client_body proxy fastcgi uwsgi scgi/;
+
+    make_path(map { "$prefix/$_" } qw/conf logs sbin/);
+    symlink "$top/$_", "$dir/$_" for qw/src docs/;
+
+    # Debian's nginx has absolute default paths.
+
+    spurt("$prefix/sbin/nginx", <<"END", 0755);
+#!/bin/sh
+sed -i 's/^http {/& $paths/' $prefix/conf/nginx.conf
+exec $ENV{TEST_NGINX_BINARY} -p $prefix -c conf/nginx.conf -e stderr "\$@"
+END
+
+    check_own_nginx(sub {
+        reap(spawn({ out => "$dir/out", death => 'TERM' }, 'bash', '-c', "cd $dir\n$_[0]"), 120);
+
+        return slurp("$dir/out");
+    }, 'pid logs/nginx.pid;' . ($module ? "load_module $module;" : ''));
+};
 
 my ($version) = slurp("$top/src/base/ngx_queues_base_version.h") =~ /"(.+)"/;
 

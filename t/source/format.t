@@ -23,6 +23,8 @@ map $http_x_z $zed { default "zed"; }
 location / {
     add_header X-A $request_method;
     add_header X-B "$TEST_NGINX_SERVER_PORT x";
+    rewrite_log on;
+    rewrite ^/never$ /;
     return 200 "$content_length $http_x_a $http_host $http_connection $uri\n";
 }
 --- request
@@ -37,7 +39,7 @@ X-A: x
 X-A: POST
 ! X-C
 --- error_log
-http request line
+"^/never$" does not match
 --- no_error_log
 [error]
 [alert]

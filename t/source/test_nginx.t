@@ -51,4 +51,11 @@ like(selected("TEST_NGINX=$dir"), qr/is not a checkout of Test::Nginx/, 'a wrong
 like(`make -C $top -n -o $top/build/ngx_queues_module.so -o queuectl test 2>&1`,
      qr{Test::Nginx: \Q$dir\E/installed/lib}, '"make test" names it');
 
+spurt("$dir/static", "queues_secret_file\n");
+
+my $static = `make -C $top -n -o queuectl test NGINX_BINARY=$dir/static 2>&1`;
+
+like($static, qr/NGX_QUEUES_MODULE=''/, 'an nginx that has the module loads none');
+unlike($static, qr/the module/, 'and none is built');
+
 done_testing;

@@ -290,6 +290,22 @@ sub test_configuration {
             slurp($out) . sanitizer_reports($prefix));
 }
 
+# Skips the file if nginx does not start because one of its optional modules is
+# not compiled in.
+
+sub skip_without_module {
+    my ($log) = @_;
+
+    my %module_of = (auth_request => 'auth_request', http2 => 'v2',
+                     set_real_ip_from => 'realip', stub_status => 'stub_status',
+                     sub_filter => 'sub');
+    my ($name) = $log =~ /(?|unknown directive "(\w+)"|"(\w+)" parameter requires)/;
+    my $module = $module_of{ $name // '' };
+
+    Test::More::plan(skip_all => "needs nginx's --with-http_${module}_module")
+        if $module && !Test::More->builder->current_test;
+}
+
 sub start {
     my ($self) = @_;
 
@@ -312,6 +328,7 @@ sub start {
     } 20;
 
     if (!$up || gone($self->{pid})) {
+        skip_without_module($self->error_log);
         die "nginx does not start:\n", slurp("$dir/nginx.out"),
             $self->error_log;
     }

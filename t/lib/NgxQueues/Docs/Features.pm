@@ -27,6 +27,7 @@ my @followed = (
 );
 
 my @elsewhere = (
+    ['README.md', 'sh', qr{run/nginx}, 't/deb/own_nginx.t'],
     (map { [$_, 'sh', qr/./, 't/docs/run.t'] } @followed),
     (map { [$_, 'json', qr/./, 't/docs/run.t'] } grep { slurp("$top/$_") =~ /^```json/m } @followed),
     (map { ["docs/jobs/$_.md", 'python', qr{\A# run/}, 't/docs/run.t'] } 'http', @JOB_FEATURES),

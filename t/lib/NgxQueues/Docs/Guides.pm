@@ -188,12 +188,12 @@ sub job_features {
     return;
 }
 
-# Returns the README's blocks in three lists. The second and third each need a reload.
+# Returns the README's examples in three lists. The second and third each need a reload.
 
 sub readme_parts {
     my @parts = [];
 
-    for my $block (grep { $_->{text} !~ /^make run\b/m } blocks('README.md')) {
+    for my $block (grep { $_->{text} !~ m{^make run\b|run/nginx}m } blocks('README.md')) {
         push @parts, [] if $block->{kind} eq 'sh' && $block->{text} =~ /:800[07]/;
         push @{ $parts[-1] }, $block;
     }
@@ -210,7 +210,7 @@ sub readme {
     is($receive->{messages}[0]{body}, 'Hello, world', 'received');
     is_deeply($ack->{results}, [{ ok => JSON::PP::true }], 'and acknowledged');
     is_deeply([grep { $_->{error} } @later], [], 'no later request fails');
-    like($later[-2]{standardWebhooksSecret}, qr/^whsec_/, 'the URL is subscribed');
+    like($later[-2]{signingSecret}, qr/^whsec_/, 'the URL is subscribed');
 
     my $event = 'e' x 2**20;
 
