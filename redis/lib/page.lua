@@ -23,10 +23,9 @@ end
 
 
 -- Up to count members that follow after, or the first ones if that is empty.
--- The optional offset skips some of them.
-function Page.after(key, after, count, offset)
+function Page.after(key, after, count)
     return call('ZRANGEBYLEX', key, after == '' and '-' or '(' .. after, '+',
-                'LIMIT', Lib.text(offset or 0), Lib.text(count))
+                'LIMIT', '0', Lib.text(count))
 end
 
 

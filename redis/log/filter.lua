@@ -1,42 +1,60 @@
--- Logs: selects them by name, namespace and task.  An empty or missing field of
--- a filter matches every log.
+-- Logs: selects them by name, namespace and task.  An empty field of a filter
+-- matches every log.
 
 local LogFilter = ...
 local Lib, Page = require('lib.lib'), require('lib.page')
 local Log, Recover = require('log.log'), require('log.recover')
-local call = redis.call
+
+local NAMES = 1000          -- that log_names inspects
 
 
-local function is_set(field)
-    return field and field ~= ''
-end
+local function members_of(index, names)
+    local members = {}
 
-
--- Returns up to count names that follow filter.after, in order.  Only the
--- filter's first field selects them, so read each one with matching_log().
--- The optional offset skips some.
-function LogFilter.candidates(root, filter, count, offset)
-    if is_set(filter.name) then
-        return (offset or 0) == 0 and Lib.before(filter.after, filter.name)
-               and { filter.name } or {}
+    for position, score in ipairs(Lib.call_with('ZMSCORE', index, names) or {}) do
+        members[#members + 1] = score and names[position] or nil
     end
 
-    local index = is_set(filter.namespace) and Log.of_space(root, filter.namespace)
-                  or is_set(filter.task) and Log.of_task(root, filter.task)
-
-    return index and Page.after(index, filter.after, count, offset)
-           or Recover.names_after(root, filter.after, count, offset)
+    return members
 end
 
 
-local function has_label(root, name, index_of, label)
-    return not is_set(label) or call('ZSCORE', index_of(root, label), name)
+-- Inspects up to count names that follow filter.after.  Returns the matching
+-- ones in order, and the name after which to continue if there can be more.
+function LogFilter.names(root, filter, count)
+    local indexes, names = {}
+
+    if filter.namespace ~= '' then
+        indexes[1] = Log.of_space(root, filter.namespace)
+    end
+
+    if filter.task ~= '' then
+        indexes[#indexes + 1] = Log.of_task(root, filter.task)
+    end
+
+    if filter.name ~= '' then
+        names = Lib.before(filter.after, filter.name) and { filter.name } or {}
+    elseif indexes[1] then
+        names = Page.after(table.remove(indexes, 1), filter.after, count)
+    else
+        names = Recover.names_after(root, filter.after, count)
+    end
+
+    local last = names[count]
+
+    for _, index in ipairs(indexes) do
+        names = members_of(index, names)
+    end
+
+    return names, last
 end
 
 
--- Returns the log of a name, if it has the filter's labels.
-function LogFilter.matching_log(context, filter, name)
-    return has_label(context.root, name, Log.of_space, filter.namespace)
-           and has_label(context.root, name, Log.of_task, filter.task)
-           and Log.listed(context, name)
+-- log_names: the names that match a filter, for log_queues.
+-- next continues the list, also after an empty page, and is empty at the end.
+-- Cost: O(1000).
+function LogFilter.log_names(root, args)
+    local names, last = LogFilter.names(root, args, NAMES)
+
+    return { last or '', unpack(names) }
 end

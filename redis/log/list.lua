@@ -5,10 +5,10 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Group = require('lib.report'), require('log.group')
 local Lane, Log = require('log.lane'), require('log.log')
 local LogQueue, Recover = require('log.queue'), require('log.recover')
-local Page, LogFilter = require('lib.page'), require('log.filter')
+local Page = require('lib.page')
 local call, table_remove, min = redis.call, table.remove, math.min
 
-local PAGE = 100            -- queues of a call
+local PAGE = 100            -- labels of a call
 local LANES = 1000          -- lanes of a call
 local SUM = 1000            -- queues over which a call sums
 local MODE = '__QUEUE_MODE__'
@@ -82,17 +82,13 @@ LogList.log_lanes = Log.with_log(function(_, args, t)
 end)
 
 
--- log_queues: the queues of a project, in order of their names.
--- At most 100, as in log_get.  If more is 1, the list continues after last.
--- limit and offset count candidates, so with two filters a page can be short.
--- Cost: O(offset + limit + log).
+-- log_queues: the queues of these names that exist, as in log_get.
+-- Cost: O(names).
 function LogList.log_queues(root, args)
-    local c, limit = Log.call(root), min(args.limit, PAGE)
-    local names = LogFilter.candidates(root, args, limit + 1, args.offset)
-    local out = { names[limit + 1] and 1 or 0, names[limit] or '' }
+    local c, names, out = Log.call(root), args.names, {}
 
-    for i = 1, min(limit, #names) do
-        local t = LogFilter.matching_log(c, args, names[i])
+    for i = 1, #names do
+        local t = Log.listed(c, names[i])
 
         if t then
             out[#out + 1] = names[i]

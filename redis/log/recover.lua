@@ -143,11 +143,11 @@ end
 
 -- Returns a page of the project's log names.  The name index stands in for
 -- an incomplete listing.
-function Recover.names_after(root, after, count, offset)
+function Recover.names_after(root, after, count)
     local total = call('HLEN', Log.names(root))
 
     if total <= call('ZCARD', Log.listing(root)) or total > SCAN then
-        return Page.after(Log.listing(root), after, count, offset)
+        return Page.after(Log.listing(root), after, count)
     end
 
     local names = {}
@@ -158,7 +158,6 @@ function Recover.names_after(root, after, count, offset)
 
     Report.damage('the list of logs is incomplete; using the name index')
     table.sort(names)
-    offset = min(offset or 0, #names)
 
-    return { unpack(names, offset + 1, offset + count) }
+    return { unpack(names, 1, min(count, #names)) }
 end

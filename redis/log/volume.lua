@@ -135,12 +135,12 @@ function Volume.log_volume(root, args)
         end
     end
 
-    local names = LogFilter.candidates(root, args, LOGS)
+    local names, last = LogFilter.names(root, args, LOGS)
 
     for _, name in ipairs(names) do
-        local log = LogFilter.matching_log(context, args, name)
+        local log = Log.listed(context, name)
 
-        -- the empty name is a candidate even after itself
+        -- the empty name is listed even after itself
         if log and log ~= unfinished then
             local number, offset = count_log(log, 1, 0, args, counts)
 
@@ -150,5 +150,5 @@ function Volume.log_volume(root, args)
         end
     end
 
-    return reply(counts, names[LOGS])
+    return reply(counts, last)
 end

@@ -10,7 +10,9 @@ use Digest::SHA 'sha256_hex';
 use List::Util 'sum0';
 use Test::More;
 
+use NgxQueues::Calls;
 use NgxQueues::Queen;
+use NgxQueues::Wait;
 
 my @PROJECTS = map { "p$_" } 1 .. 6;
 my $server = NgxQueues::Queen::server(auth => 1, workers => 2,
@@ -78,8 +80,8 @@ subtest 'the list' => sub {
     is(listed($queen, @both), 'shop.rare.1 shop.rare.2 shop.rare.3', 'both');
     is(listed($queen, @both, offset => 1, limit => 1), 'shop.rare.2 next=shop.rare.2', 'with an offset');
     is(listed($queen, @both, after => 'shop.rare.2', limit => 1), 'shop.rare.3', 'the last page');
-    is(listed($queen, namespace => 'shop', task => 'bill', offset => 150),
-       join(' ', (map { "shop.bill.$_" } 1150 .. 1249), 'next=shop.bill.1249'), 'a full page from several calls');
+    is(listed($queen, namespace => 'shop', task => 'bill', offset => 950),
+       join(' ', (map { "shop.bill.$_" } 1950 .. 2049), 'next=shop.bill.2049'), 'a full page from several calls');
     is(listed($queen, queue => 'z"'), 'z"', 'a name');
     is(listed($queen, queue => 'mail.rare', @$_), '', "a name with @$_")
         for [ offset => 1 ], [ after => 'mail.rare' ], [ namespace => 'shop' ], [ task => 'bill' ];
@@ -101,6 +103,19 @@ subtest 'a key for some logs' => sub {
     is($restricted->get('resources/queues', limit => 2)->{json}{next}, 'shop.rare.1', 'also in /resources/queues');
     is(listed($restricted, offset => 3, limit => 1), 'shop.rare.3', 'the offset counts no other log');
     is(listed($restricted, @$_, limit => 1), '', "@$_ reveals nothing") for [ task => 'bill' ], [ queue => 'z"' ];
+};
+
+subtest 'a client that disconnects' => sub {
+    my $calls = NgxQueues::Calls->new($server->redis);
+    my $connection = $server->client->connect;
+
+    kill STOP => $server->worker_pids;
+    $connection->write("GET /api/v1/status/analytics?gone HTTP/1.0\r\nAuthorization: Bearer ${\ $server->key}\r\n\r\n");
+    $connection->close;
+    kill CONT => $server->worker_pids;
+
+    wait_for { $server->access_log =~ /analytics\?gone/ };
+    cmp_ok(scalar(() = $calls->seen('log_volume')), '<', 6, 'ends the count, which needs over 11 calls');
 };
 
 $server->finish;

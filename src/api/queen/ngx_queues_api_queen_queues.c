@@ -14,32 +14,18 @@
 typedef struct {
     ngx_queues_log_filter_t  filter;
     ngx_uint_t               status;    /* of /status, not /resources */
-    ngx_queues_json_t        out;
 
     /* of a list */
-    ngx_uint_t               is_sparse; /* nginx applies offset and limit */
-    uint64_t                 matches;
-    ngx_str_t                last;      /* the name that fills the response */
+    ngx_str_t                names[NGX_QUEUES_API_QUEEN_QUEUES_MAX];
+    ngx_uint_t               nnames;
+    uint64_t                 skipped;
+    ngx_uint_t               has_more;
 
     /* of one queue, between the two calls */
+    ngx_queues_json_t        out;
     ngx_queues_log_counts_t  counts;
     uint64_t                 pending;
 } ngx_queues_api_queen_queues_t;
-
-
-static void ngx_queues_api_queen_queues_fetch(ngx_queues_api_t *api,
-    ngx_str_t *after);
-
-
-static const ngx_queues_api_field_t  ngx_queues_api_queen_status_query[] = {
-    ngx_queues_api_field("queue", ngx_queues_api_queen_read_name,
-                         ngx_queues_log_filter_t, name),
-    ngx_queues_api_field("namespace", ngx_queues_api_queen_read_name,
-                         ngx_queues_log_filter_t, namespace),
-    ngx_queues_api_field("task", ngx_queues_api_queen_read_name,
-                         ngx_queues_log_filter_t, task),
-    ngx_queues_api_null_field
-};
 
 
 /* all messages, if queue mode has not been used */
@@ -104,91 +90,100 @@ ngx_queues_api_queen_put_summary(ngx_queues_json_t *out,
 
 
 static void
-ngx_queues_api_queen_queues_respond(ngx_queues_api_t *api, ngx_str_t *next)
+ngx_queues_api_queen_queues_respond(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result)
 {
+    ngx_queues_log_summaries_t *reply = result->reply;
+    ngx_queues_log_summary_t *rows = reply->logs.elts;
     ngx_queues_api_queen_queues_t *ctx = api->data;
 
-    ngx_queues_json_end_array(&ctx->out);
+    ngx_uint_t         i;
+    ngx_queues_json_t  out;
+
+    ngx_queues_api_begin(api, &out, 0);
+    ngx_queues_json_array(&out, "queues");
+
+    for (i = 0; i < reply->logs.nelts; i++) {
+        ngx_queues_api_queen_put_summary(&out, &rows[i]);
+    }
+
+    ngx_queues_json_end_array(&out);
 
     if (ctx->status) {
-        ngx_queues_api_queen_put_page(&ctx->out, &ctx->filter);
+        ngx_queues_api_queen_put_page(&out, &ctx->filter);
     }
 
-    if (next) {
-        ngx_queues_json_escaped(&ctx->out, "next", next);
+    if (ctx->has_more) {
+        ngx_queues_json_escaped(&out, "next", &ctx->names[ctx->nnames - 1]);
 
     } else {
-        ngx_queues_json_null(&ctx->out, "next");
+        ngx_queues_json_null(&out, "next");
     }
 
-    ngx_queues_api_end(api, NGX_HTTP_OK, &ctx->out);
+    ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
 
+/*
+ * Collects names until the response is full.  Only those that the principal may
+ * read count, so that neither "next" nor "offset" reveals the others.
+ */
+
 static void
-ngx_queues_api_queen_queues_page(ngx_queues_api_t *api,
+ngx_queues_api_queen_queues_select(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
-    ngx_queues_log_summaries_t *page = result->reply;
-    ngx_queues_log_summary_t *row = page->logs.elts;
+    ngx_queues_log_names_t *page = result->reply;
+    ngx_str_t *name = page->names.elts;
     ngx_queues_api_queen_queues_t *ctx = api->data;
-    uint64_t skipped = ctx->is_sparse ? ctx->filter.offset : 0;
-    uint64_t end = skipped + ctx->filter.limit;
 
-    ngx_uint_t  i;
+    ngx_uint_t              i;
+    ngx_queues_log_names_t  selected = { .names.elts = ctx->names };
 
-    for (i = 0; i < page->logs.nelts; i++, row++) {
-        if (!ngx_queues_api_permits(api, NULL, &row->name)
-            || ++ctx->matches <= skipped)
-        {
+    for (i = 0; i < page->names.nelts && !ctx->has_more; i++, name++) {
+        if (!ngx_queues_api_permits(api, NULL, name)) {
             continue;
         }
 
-        if (ctx->matches > end) {
-            ngx_queues_api_queen_queues_respond(api, &ctx->last);
+        if (ctx->skipped < ctx->filter.offset) {
+            ctx->skipped++;
+
+        } else if (ctx->nnames == ctx->filter.limit) {
+            ctx->has_more = 1;
+
+        } else if (ngx_queues_text_keep(api->op->pool, name) == NGX_OK) {
+            ctx->names[ctx->nnames++] = *name;
+
+        } else {
+            ngx_queues_api_no_memory(api);
             return;
         }
-
-        ngx_queues_api_queen_put_summary(&ctx->out, row);
-
-        if (ctx->matches == end) {
-            ctx->last = row->name;
-
-            if (ngx_queues_text_keep(api->op->pool, &ctx->last) != NGX_OK) {
-                ngx_queues_api_no_memory(api);
-                return;
-            }
-        }
     }
 
-    if (!page->more) {
-        ngx_queues_api_queen_queues_respond(api, NULL);
+    if (ctx->has_more || page->next.len == 0) {
+        selected.names.nelts = ctx->nnames;
 
-    } else if (!ctx->is_sparse) {
-        ngx_queues_api_queen_queues_respond(api, &page->last);
+        ngx_queues_api_invoke(api, ngx_queues_store_log_queues, &selected,
+                              ngx_queues_api_queen_queues_respond);
 
     } else if (!ngx_queues_api_abandoned(api)) {
-        ngx_queues_api_queen_queues_fetch(api, &page->last);
+        ctx->filter.after = page->next;
+
+        ngx_queues_api_invoke(api, ngx_queues_store_log_names, &ctx->filter,
+                              ngx_queues_api_queen_queues_select);
     }
 }
 
 
-static void
-ngx_queues_api_queen_queues_fetch(ngx_queues_api_t *api, ngx_str_t *after)
-{
-    ngx_queues_api_queen_queues_t *ctx = api->data;
-    ngx_queues_log_filter_t filter = ctx->filter;
-
-    filter.after = *after;
-
-    if (ctx->is_sparse) {
-        filter.offset = 0;
-        filter.limit = NGX_QUEUES_API_QUEEN_QUEUES_MAX;
-    }
-
-    ngx_queues_api_invoke(api, ngx_queues_store_log_queues, &filter,
-                          ngx_queues_api_queen_queues_page);
-}
+static const ngx_queues_api_field_t  ngx_queues_api_queen_status_query[] = {
+    ngx_queues_api_field("queue", ngx_queues_api_queen_read_name,
+                         ngx_queues_log_filter_t, name),
+    ngx_queues_api_field("namespace", ngx_queues_api_queen_read_name,
+                         ngx_queues_log_filter_t, namespace),
+    ngx_queues_api_field("task", ngx_queues_api_queen_read_name,
+                         ngx_queues_log_filter_t, task),
+    ngx_queues_api_null_field
+};
 
 
 void
@@ -212,17 +207,8 @@ ngx_queues_api_queen_queues(ngx_queues_api_t *api)
         return;
     }
 
-    /*
-     * No index of Redis has the logs with both labels, or those that a key may
-     * read.  Neither "next" nor "offset" may reveal the others.
-     */
-
-    ctx->is_sparse = api->scope != NGX_QUEUES_BASE_GLOB_ALL
-                     || (ctx->filter.namespace.len && ctx->filter.task.len);
-
-    ngx_queues_api_begin(api, &ctx->out, 0);
-    ngx_queues_json_array(&ctx->out, "queues");
-    ngx_queues_api_queen_queues_fetch(api, &ctx->filter.after);
+    ngx_queues_api_invoke(api, ngx_queues_store_log_names, &ctx->filter,
+                          ngx_queues_api_queen_queues_select);
 }
 
 

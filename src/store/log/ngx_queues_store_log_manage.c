@@ -88,19 +88,34 @@ static const ngx_queues_column_t  ngx_queues_log_summary_columns[] = {
 };
 
 
-const ngx_queues_function_t  ngx_queues_store_log_queues_function = {
-    .name = "log_queues",
+static const ngx_queues_column_t  ngx_queues_log_name_columns[] = {
+    ngx_queues_column_value(name, TEXT),
+    ngx_queues_null_column
+};
+
+
+const ngx_queues_function_t  ngx_queues_store_log_names_function = {
+    .name = "log_names",
     .flags = NGX_QUEUES_FUNCTION_READS,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_log_filter_t, after, TEXT),
-        ngx_queues_column(ngx_queues_log_filter_t, limit, UINT),
-        ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
         ngx_queues_column(ngx_queues_log_filter_t, name, TEXT),
         ngx_queues_column(ngx_queues_log_filter_t, namespace, TEXT),
         ngx_queues_column(ngx_queues_log_filter_t, task, TEXT)),
     .reply = ngx_queues_columns(
-        ngx_queues_column(ngx_queues_log_summaries_t, more, FLAG),
-        ngx_queues_column(ngx_queues_log_summaries_t, last, TEXT),
+        ngx_queues_column(ngx_queues_log_names_t, next, TEXT),
+        ngx_queues_column_rows(ngx_queues_log_names_t, names, ROWS,
+                               ngx_queues_log_name_columns))
+};
+
+
+const ngx_queues_function_t  ngx_queues_store_log_queues_function = {
+    .name = "log_queues",
+    .flags = NGX_QUEUES_FUNCTION_READS,
+    .args = ngx_queues_columns(
+        ngx_queues_column_rows(ngx_queues_log_names_t, names, ROWS,
+                               ngx_queues_log_name_columns)),
+    .reply = ngx_queues_columns(
         ngx_queues_column_rows(ngx_queues_log_summaries_t, logs, ROWS,
                                ngx_queues_log_summary_columns))
 };

@@ -125,8 +125,12 @@ typedef struct {
 
 
 typedef struct {
-    ngx_uint_t         more;
-    ngx_str_t          last;  /* the last name that was inspected */
+    ngx_str_t          next;   /* empty at the end */
+    ngx_queues_list_t  names;  /* ngx_str_t */
+} ngx_queues_log_names_t;
+
+
+typedef struct {
     ngx_queues_list_t  logs;  /* ngx_queues_log_summary_t */
 } ngx_queues_log_summaries_t;
 
@@ -285,7 +289,8 @@ ngx_queues_store_declare(ngx_queues_store_log_configure,
     ngx_queues_log_settings_t);
 ngx_queues_store_declare(ngx_queues_store_log_delete, ngx_str_t);
 ngx_queues_store_declare(ngx_queues_store_log_get, ngx_str_t);
-ngx_queues_store_declare(ngx_queues_store_log_queues, ngx_queues_log_filter_t);
+ngx_queues_store_declare(ngx_queues_store_log_names, ngx_queues_log_filter_t);
+ngx_queues_store_declare(ngx_queues_store_log_queues, ngx_queues_log_names_t);
 ngx_queues_store_declare(ngx_queues_store_log_lanes, ngx_queues_log_filter_t);
 ngx_queues_store_declare(ngx_queues_store_log_depth, ngx_queues_log_filter_t);
 ngx_queues_store_declare(ngx_queues_store_log_labels, ngx_queues_log_filter_t);

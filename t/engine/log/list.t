@@ -23,14 +23,13 @@ sub rows {
     my ($more, @rest) = @{ f(@f) };
     my @rows;
 
-    shift @rest if $f[0] eq 'log_queues';    # the last name
     push @rows, [ splice @rest, 0, $n ] while @rest;
     return ($more, @rows);
 }
 
 
 subtest 'queues' => sub {
-    is_deeply([ rows(12, 'log_queues', '', 10) ], [ 0 ], 'none');
+    is_deeply(f('log_names', ('') x 4), [ '' ], 'none');
     is_deeply([ rows(5, 'log_labels', 'N', '', 10) ], [ 0 ], 'and no label');
     is_deeply(f('log_overview', ''), [ '', (0) x 9 ], 'nothing to sum');
 
@@ -54,16 +53,15 @@ subtest 'queues' => sub {
     is($get->[11], $now, 'its last push');
     like(f('log_get', 'none'), qr/^QUEUES NOQUEUE/, 'one that is not there');
 
-    my ($more, @rows) = rows(12, 'log_queues', '', 10);
-    is($more, 0, 'all');
+    is_deeply(f('log_names', ('') x 4), [ '', qw/a.t b c/ ], 'all');
+    my @columns = @{ f('log_queues', qw/a.t b none c/) };
+    my @rows = map { [ splice @columns, 0, 12 ] } 1 .. @columns / 12;
     is_deeply([ map { join ',', @$_[0, 1, 3, 4, 6 .. 11] } @rows ],
               [ 'a.t,' . log_q('a.t') . ',a,t,4,4,2,2,1,3',
                 "b,$made->[0],n,t,0,0,0,0,0,", 'c,' . log_q('c') . ',c,,1,1,1,0,0,' ],
               'in order');
     is($rows[1][2], $made->[1], 'UUID');
-    is(join(' ', map { ref ? $_->[0] : $_ } rows(12, 'log_queues', '', 2)), '1 a.t b', 'a page');
-    is(join(' ', map { ref ? $_->[0] : $_ } rows(12, 'log_queues', 'b', 2)), '0 c', 'the next');
-    is(join(' ', map { ref ? $_->[0] : $_ } rows(12, 'log_queues', '', 1, 1, ('') x 3)), '1 b', 'by an offset');
+    is_deeply(f('log_names', 'b', ('') x 3), [ '', 'c' ], 'after a name');
 
     is_deeply([ rows(5, 'log_labels', 'N', '', 10) ],
               [ 0, [ 'a', 1, 2, 4, 3 ], [ 'c', 1, 1, 1, 1 ], [ 'n', 1, 0, 0, 0 ] ], 'namespaces');
@@ -71,7 +69,7 @@ subtest 'queues' => sub {
     is(join(' ', map { ref ? $_->[0] : $_ } rows(5, 'log_labels', 'N', 'a', 1)), '1 c', 'a page');
     is_deeply(f('log_overview', ''), [ '', 3, 3, 5, 5, 1, 4, 2, 3, 1 ], 'sums');
     like(f(@$_), qr/^QUEUES ARGUMENT/, "@$_") for
-        [ 'log_get' ], [ 'log_queues', '' ], [ 'log_labels', 'X', '', 1 ], [ 'log_overview' ],
+        [ 'log_get' ], [ 'log_names', '' ], [ 'log_labels', 'X', '', 1 ], [ 'log_overview' ],
         [ 'log_lanes', 'a' ];
 };
 
@@ -148,7 +146,8 @@ subtest 'with the rights that the documents give' => sub {
     log_push('l', 'p', map { "$_-$_" } 1 .. 9) for 1 .. 40;
     log_ack(log_pop('l', batch => 1, group => $_), 'd', group => $_) for 'g', 'h';
     my $q = log_q('l');
-    my @calls = ([ 'log_get', 'l' ], [ 'log_lanes', 'l', 0, 9 ], [ 'log_queues', '', 9 ],
+    my @calls = ([ 'log_get', 'l' ], [ 'log_lanes', 'l', 0, 9 ], [ 'log_queues', 'l' ],
+                 [ 'log_names', '', 'l', 'n2', '' ],
                  [ 'log_labels', 'N', '', 9 ], [ 'log_labels', 'T', '', 9 ],
                  [ 'log_overview', '' ], [ 'log_groups', '', 9 ], [ 'log_group', 'g' ],
                  [ 'log_lagging', 0, 9 ], [ 'log_subscription', 'g', 1 ],

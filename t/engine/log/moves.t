@@ -92,7 +92,7 @@ my %do = (
     },
     look => sub {
         fine('NOQUEUE', @$_) for [ 'log_get', any(@queues) ], [ 'log_groups', '', 100 ],
-            [ 'log_group', any(@groups) ], [ 'log_lagging', 10, 100 ], [ 'log_queues', '', 10 ],
+            [ 'log_group', any(@groups) ], [ 'log_lagging', 10, 100 ], [ 'log_queues', @queues ],
             [ 'log_lanes', any(@queues), 0, 10 ], [ 'log_overview', '' ],
             [ 'log_messages', any('', @queues), any('', 'p1'), '', '',
               now_ms() - 1000 * int rand 400, now_ms(), int rand 30, 50 ];

@@ -76,7 +76,8 @@ my %calls = (
     'traces named' => sub { f('log_traces_named', 'x', 9, 0) },
     switch => sub { f('log_switch', 'pop', 1) },
     look => sub {
-        f(@$_) for [ 'log_get', 'q' ], [ 'log_lanes', 'q', 0, 9 ], [ 'log_queues', '', 9 ],
+        f(@$_) for [ 'log_get', 'q' ], [ 'log_lanes', 'q', 0, 9 ], [ 'log_queues', 'q' ],
+            [ 'log_names', ('') x 4 ],
             [ 'log_labels', 'N', '', 9 ], [ 'log_overview', '' ], [ 'log_groups', '', 9 ],
             [ 'log_group', 'g' ], [ 'log_lagging', 1, 9 ], [ 'log_message', $q, 1, 'm1' ],
             [ 'log_messages', 'q', '', '', '', 1, now_ms(), 0, 9 ],
