@@ -23,8 +23,13 @@ my $url = "http://127.0.0.1:$port";
 
 local $ENV{no_proxy} = '*';
 
+spurt("$dir/key", "key-of-another-nginx\n", 0600);
+
 my ($run, $output) = launch(RUN_DIR => $dir, PORT => $port);
 my ($key) = $output =~ /API key +(\S+)/ or die $output;
+
+is($key, 'key-of-another-nginx', "the key from the README's steps is kept");
+
 my @connection = (port => $port, headers => { Connection => 'close' });
 my $client = NgxQueues::Client->new(@connection, key => $key);
 my $anonymous = NgxQueues::Client->new(@connection);

@@ -183,8 +183,8 @@ for (['ftp://a.example.com/', 'must begin with https://'],
       "must begin with https://, unless nginx has queues_push_allow_http$internal"],
      ['https://u@a.example.com/', 'must not have a user name or a password'],
      ['https://a.example.com/#', 'must not have a fragment'],
-     map { [$_, 'must have a DNS name, not an IP address (localhost needs'
-                . " queues_push_allow_localhost)$internal"] }
+     map { [$_, 'must have a DNS name, not an IP address (for loopback, write'
+                . " localhost, which needs queues_push_allow_localhost)$internal"] }
          'https://10.0.0.1/', 'http://127.0.0.1/', 'http://[::1]/') {
     is($c->patch("$subs/$id", { target => { url => $_->[0] } })->{json}{message},
        "The field \"target.url\" $_->[1].", $_->[1]);

@@ -51,7 +51,7 @@ like(selected("TEST_NGINX=$dir"), qr/is not a checkout of Test::Nginx/, 'a wrong
 like(`make -C $top -n -o $top/build/ngx_queues_module.so -o queuectl test 2>&1`,
      qr{Test::Nginx: \Q$dir\E/installed/lib}, '"make test" names it');
 
-spurt("$dir/static", "queues_secret_file\n");
+spurt("$dir/static", "# queues_secret_file\n", 0755);
 
 my $static = `make -C $top -n -o queuectl test NGINX_BINARY=$dir/static 2>&1`;
 

@@ -10,8 +10,9 @@
     "must not point to localhost, unless nginx has queues_push_allow_localhost"
 
 #define NGX_QUEUES_BASE_ENDPOINT_NUMERIC                                      \
-    "must have a DNS name, not an IP address (localhost needs "               \
-    "queues_push_allow_localhost)" NGX_QUEUES_BASE_ENDPOINT_INTERNAL
+    "must have a DNS name, not an IP address (for loopback, write "           \
+    "localhost, which needs queues_push_allow_localhost)"                     \
+    NGX_QUEUES_BASE_ENDPOINT_INTERNAL
 
 
 #define NGX_QUEUES_BASE_ENDPOINT_PORT    443

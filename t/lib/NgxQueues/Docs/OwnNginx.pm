@@ -23,7 +23,7 @@ sub check_own_nginx {
     my ($keys, $conf, $start, $pull, $push) =
         map { block('README.md', $_) =~ s/\b(6579|808[01])\b/$port{$1}/gr }
         qr/sha256sum/, qr/^events/, qr/daemon off/, qr/received\.json/, qr/SIGNING_SECRET/;
-    my $forged = $push =~ s/customer-1/forged/gr =~ s/=\$SECRET/'=whsec_' . 'A' x 43/er;
+    my $forged = $push =~ s/customer-1/forged/gr =~ s/=\$\(jq.*\)/'=whsec_' . 'A' x 43/er;
 
     # With job control, one signal reaches both servers, as Ctrl-C does.
 
@@ -46,6 +46,7 @@ trap 'kill -INT -\$SERVERS' EXIT
 while kill -0 \$SERVERS && ! api -f \$P/queues; do sleep 0.1; done
 $pull
 $push
+$push
 $forged
 echo "status \$?"
 kill -INT -\$SERVERS
@@ -56,7 +57,8 @@ END
     like($output, qr/^modes 600 600 600$/m, 'the secret and the key are private');
     like($output, qr/^unchanged$/m, 'a second paste keeps them');
     like($output, qr/"body":"Hello, world".*^\{"results":\[\{"ok":true/ms, 'a message is received and acknowledged');
-    like($output, qr/^EZGH-Signature: .*"order.shipped".*^The signature is valid/ms, 'a delivery is verified');
+    like($output, qr/(?:^EZGH-Signature: .*"order.shipped".*^The signature is valid.*){2}/ms,
+         'a delivery is verified, also after a second paste');
     like($output, qr/^The signature is wrong.*^status 1$/ms, 'but not with another secret');
     like($output, qr/^stopped$/m, 'Ctrl-C stops nginx and Redis');
 
