@@ -1,15 +1,17 @@
 #!/usr/bin/perl
 
-# Runs t/packages/bullmq, which tests ngx-queues/bullmq with BullMQ as its reference.
+# Runs t/packages/bullmq, which tests ngx-queues/bullmq with BullMQ 5 and 6 as its references.
 
 use strict;
 use warnings;
 
 use Digest::SHA 'sha256_hex';
+use File::Spec;
 use Test::More;
 
 use NgxQueues::NodeTest 'node_test_ok';
 use NgxQueues::Npm 'npm_install';
+use NgxQueues::Packages ();
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 
@@ -22,6 +24,7 @@ my %permissions = (
     list     => 'queues.get,queues.messages.peek',
     remove   => 'queues.get,queues.messages.peek,queues.messages.delete',
     retry    => 'queues.get,queues.messages.peek,queues.redrive',
+    delay    => 'queues.messages.peek,queues.messages.send,queues.messages.delete',
     pause    => 'queues.pause',
     schedule => 'queues.get,queues.update,queues.messages.send,queues.messages.receive',
 );
@@ -34,7 +37,14 @@ local $ENV{REDIS_URL} = 'redis://' . $redis->address;
 local $ENV{TYPESCRIPT} = npm_install('t/tools/lint.d') . '/node_modules/typescript';
 local $ENV{TZ} = 'Europe/Berlin';
 
-node_test_ok($server, "bullmq/$_") for qw/scenarios declarations queue worker/;
+# A released package runs its own tests, which match its manual.
+
+my ($top, $tree) = ($NgxQueues::Process::top, $NgxQueues::Packages::TREE);
+
+symlink "$top/build/client", "$tree/build/client" if !-e "$tree/build/client";
+
+node_test_ok($server, File::Spec->abs2rel(s/\.mjs$//r, "$top/t/packages"))
+    for grep { !/helpers\.mjs$/ } glob "$tree/t/packages/bullmq/*.mjs";
 
 $server->finish;
 
