@@ -6,7 +6,7 @@ const { createHash } = require("node:crypto")
 const { MAX_ATTEMPTS, MAX_DELAY_SECONDS } = require("../lib/limits")
 const { MAX_RETRY_DELAYS } = require("../lib/message")
 const { shared } = require("../lib/shared")
-const { rejectOptions, warnAboutOptions, warnOnce } = require("./unsupported")
+const { logged, rejectOptions, warnAboutOptions, warnOnce } = require("./unsupported")
 
 /** @typedef {Record<string, any>} Options BullMQ's options, as the application passed them. */
 
@@ -45,7 +45,7 @@ function retryDelays(retries, { type = "fixed", delay = 0, ...others }) {
 /** @param {import("./store").Store} store @param {number} priority */
 function levelOf({ name, remote }, priority) {
   if (!remote.settings.priorities) {
-    if (priority) throw new TypeError(`a priority needs settings[${JSON.stringify(name)}] = { priorities: true }; see docs/jobs/migrate.md`)
+    if (priority) throw logged(new TypeError(`a priority needs settings[${JSON.stringify(name)}] = { priorities: true }; see docs/jobs/migrate.md`))
     return undefined
   }
   const level = PRIORITY_STEPS.filter((step) => priority <= step).length
@@ -59,7 +59,7 @@ function levelOf({ name, remote }, priority) {
 function encodeOptions(options) {
   const json = JSON.stringify(options)
   if (Buffer.byteLength(json) <= MAX_OPTIONS_BYTES) return json
-  if (!options.deduplication) throw new RangeError(`a job's options exceed ${MAX_OPTIONS_BYTES} bytes; move your own into its data`)
+  if (!options.deduplication) throw logged(new RangeError(`a job's options exceed ${MAX_OPTIONS_BYTES} bytes; move your own into its data`))
   warnOnce("job.opts omits a long deduplication id")
   return encodeOptions({ ...options, deduplication: undefined })
 }
@@ -73,7 +73,7 @@ function sendOptions(store, { attempts, jobId, ...kept }) {
   rejectOptions(mode, "deduplication.")
   warnAboutOptions("job", others)
   if (deduplication && !deduplicationId) throw new TypeError('the option "deduplication" needs an id')
-  if (jobId && deduplication) throw new TypeError('the options "jobId" and "deduplication" cannot be combined')
+  if (jobId && deduplication) throw logged(new TypeError('the options "jobId" and "deduplication" cannot be combined'))
   if (jobId && (removeOnComplete !== true || removeOnFail !== true)) {
     warnOnce(`queue ${store.remote.name}: unlike in BullMQ, a jobId can run again once its job has finished; to run a job only once, check your database`)
   }

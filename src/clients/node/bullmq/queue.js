@@ -8,7 +8,7 @@ const { Job } = require("./job")
 const { sendOptions } = require("./options")
 const { listSchedulers, setSchedule, timingOf } = require("./schedulers")
 const { Store } = require("./store")
-const { defineMethod, rejectMembers, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
+const { defineMethod, rejectMembers, rethrowSendError, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
 
 /** @import { Options } from "./options" */
 /** @typedef {{ name?: string, data?: unknown, opts?: Options }} NewJob */
@@ -193,7 +193,8 @@ class Queue extends Base {
     const options = sendOptions(this.#store, Object.assign({}, this.jobsOpts, opts, { jobId: opts?.jobId }))
     const json = encodeJob(name ||= "default", data, options)
     const attributes = { "job.name": name, "job.attempts": options.attempts, ...options.attributes }
-    return { json, send: () => this.#store.send(json, options).then(({ messageId }) => new Job(this.#store, { messageId, attributes, data })) }
+    const send = () => this.#store.send(json, options).then(({ messageId }) => new Job(this.#store, { messageId, attributes, data }), rethrowSendError)
+    return { json, send }
   }
 
   /** @param {string} id @param {Options} [entry] */

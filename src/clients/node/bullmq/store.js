@@ -14,7 +14,7 @@ const { RemoteQueue, deadNameOf } = require("../lib/remote-queue")
 const { RETRY_MS } = require("../lib/retry")
 const { Sender } = require("../lib/sender")
 const { queueNameOf, settings } = require("./options")
-const { warnOnce } = require("./unsupported")
+const { logged, warnOnce } = require("./unsupported")
 
 /** @typedef {Record<string, any>} Message From a peek or a get. Its `type` is BullMQ's state, and `deadId` the dead-letter queue that has it. */
 
@@ -100,7 +100,7 @@ class Store {
     const dead = deadId && await this.request("GET", "", { deadId })
     const ownName = deadNameOf(this.remote.name)
     if (!dead || (dead.name === ownName && dead.counts.deadLetterSource <= 1)) return dead
-    throw new Error(`the dead-letter queue ${dead.name} may hold other queues' failed jobs; let only ${this.remote.name} use ${ownName}`)
+    throw logged(new Error(`the dead-letter queue ${dead.name} may hold other queues' failed jobs; let only ${this.remote.name} use ${ownName}`))
   }
 
   /** @param {string[]} states @param {string} [deadId] @returns {AsyncGenerator<Message>} */
@@ -111,7 +111,7 @@ class Store {
         const page = await this.request("GET", `/messages?limit=${MAX_LARGE_BATCH}&state=${state}${token}`, { deadId })
         for (const message of page.messages) {
           if (++scanned > MAX_SCANNED && isBounded) {
-            throw new RangeError(`queue ${this.remote.name}: the call would read over ${MAX_SCANNED} jobs; list them in ascending order instead`)
+            throw logged(new RangeError(`queue ${this.remote.name}: the call would read over ${MAX_SCANNED} jobs; list them in ascending order instead`))
           }
           yield withType(message, state, deadId)
         }

@@ -28,6 +28,9 @@ function rateLimitOf({ max, duration, ...others }) {
   return { messages: Math.floor(checkNumber("limiter.max", Number(max), 1, Infinity) * periodSeconds * 1000 / duration), periodSeconds }
 }
 
+/** @param {unknown} value */
+const isPercentage = (value) => typeof value === "number" && value >= 0 && value <= 100
+
 class Worker extends Base {
   id = randomUUID()
 
@@ -154,6 +157,7 @@ class Worker extends Base {
     /** @type {Job} */
     const job = received.bullmqJob ??= new Job(this.#store, { messageId, attributes, data, receiveCount, type: "active" }, (progress) => {
       if (typeof progress === "number") received.progress(progress)
+      if (!isPercentage(progress)) warnOnce("getJob() returns a job's progress only if that is a number from 0 to 100")
       this.#notify("progress", job, progress)
     })
     job.processedOn ??= Date.now()
@@ -225,6 +229,7 @@ class Worker extends Base {
 
   /** Unlike with emit(), a listener cannot fail the job. @param {string} event @param {unknown[]} args */
   #notify(event, ...args) {
+    if (this.emit !== super.emit) warnOnce('an overridden emit() of a worker gets only the event "error"; add listeners instead')
     return Promise.all(this.rawListeners(event).map(async (listener) => {
       try {
         await listener.apply(this, args)
