@@ -72,7 +72,9 @@ class Job {
 
   /** @returns {Promise<string>} */
   async getState() {
-    return (await this.#lookUp())?.type ?? "unknown"
+    const message = await this.#lookUp()
+    if (!message) await this.#store.explainMissing(this.#messageId)
+    return message?.type ?? "unknown"
   }
 
   async remove() {

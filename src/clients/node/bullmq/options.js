@@ -31,6 +31,18 @@ function queueNameOf(name, prefix) {
   return /^[\w-]+\.fifo$/.test(joined) ? joined : validName(joined, 75)
 }
 
+/**
+ * Merges a queue's settings over settings["*"], without the defaults that the server would reject for it.
+ * @param {string} name @param {boolean} isFifo @param {import("..").QueueSettings} [fromOptions]
+ */
+function settingsOf(name, isFifo, fromOptions) {
+  const { finishedRetentionSeconds, finishedBodies, ...others } = settings["*"] ?? {}
+  const merged = { ...others, ...!isFifo && { finishedRetentionSeconds }, ...fromOptions, ...settings[name] }
+  if (merged.finishedRetentionSeconds) merged.finishedBodies ??= finishedBodies
+  if (merged.finishedRetentionSeconds === 0 && merged.finishedBodies) delete merged.finishedBodies
+  return merged
+}
+
 /** @param {number} retries @param {Options} backoff */
 function retryDelays(retries, { type = "fixed", delay = 0, ...others }) {
   rejectOptions({ type: type !== "fixed" && type !== "exponential" }, "backoff.")
@@ -75,7 +87,8 @@ function sendOptions(store, { attempts, jobId, ...kept }) {
   if (deduplication && !deduplicationId) throw new TypeError('the option "deduplication" needs an id')
   if (jobId && deduplication) throw logged(new TypeError('the options "jobId" and "deduplication" cannot be combined'))
   if (jobId && (removeOnComplete !== true || removeOnFail !== true)) {
-    warnOnce(`queue ${store.remote.name}: unlike in BullMQ, a jobId can run again once its job has finished; to run a job only once, check your database`)
+    warnOnce(`queue ${store.remote.name}: unlike in BullMQ, a jobId can run again once its job has finished or failed, `
+      + "and getJob() then finds nothing; keep such state in your database")
   }
   if (attempts > MAX_ATTEMPTS) warnOnce(`attempts are limited to ${MAX_ATTEMPTS}`)
 
@@ -93,4 +106,4 @@ function sendOptions(store, { attempts, jobId, ...kept }) {
   }
 }
 
-module.exports = { queueNameOf, sendOptions, settings, validName }
+module.exports = { queueNameOf, sendOptions, settings, settingsOf, validName }

@@ -5,6 +5,7 @@
 const { randomUUID } = require("node:crypto")
 const { performance } = require("node:perf_hooks")
 const { setTimeout: sleep } = require("node:timers/promises")
+const { parseJson } = require("../lib/connection")
 const { failedWith, isUncertain, withCallerStack } = require("../lib/errors")
 const { MAX_BATCH, MAX_BATCH_BYTES, MAX_LARGE_BATCH } = require("../lib/limits")
 const { encodeKey } = require("../lib/message")
@@ -13,7 +14,7 @@ const { isMessageId, nullIfMissing } = require("../lib/queue")
 const { RemoteQueue, deadNameOf } = require("../lib/remote-queue")
 const { RETRY_MS } = require("../lib/retry")
 const { Sender } = require("../lib/sender")
-const { queueNameOf, settings } = require("./options")
+const { queueNameOf, settings, settingsOf } = require("./options")
 const { logged, warnOnce } = require("./unsupported")
 
 /** @typedef {Record<string, any>} Message From a peek or a get. Its `type` is BullMQ's state, and `deadId` the dead-letter queue that has it. */
@@ -25,21 +26,30 @@ const MAX_SCANNED = 10_000
 /** @type {Record<string, string | undefined>} */
 const TYPES = { visible: "waiting", running: "active", inFlight: "active", delayed: "delayed", retrying: "delayed", acknowledged: "completed" }
 
-/** @param {Message} message @param {string} state @param {string} [deadId] @returns {Message} */
+/** A finished job's record can lack attributes. @param {Message} message @param {string} state @param {string} [deadId] @returns {Message} */
 const withType = (message, state, deadId) =>
-  ({ ...message, deadId, type: deadId ? "failed" : TYPES[state === "inFlight" && message.nextAttemptAt ? "retrying" : state] })
+  ({ attributes: {}, ...message, deadId, type: deadId ? "failed" : TYPES[state === "inFlight" && message.nextAttemptAt ? "retrying" : state] })
+
+/** The server's ids are UUIDs of version 7. A jobId from randomUUID() has version 4. @param {string} id */
+const isGenerated = (id) => isMessageId(id) && id[14] === "7"
+
+/** @param {Message} message */
+const isRemovedOnComplete = ({ attributes }) => [true, 0].includes(parseJson(attributes?.["bullmq.opts"])?.removeOnComplete)
 
 class Store {
+  // A switch that was copied without these defaults relies on removeOnComplete being ignored.
+  #appliesRemoveOnComplete = Boolean(settings["*"])
   #sender
   #sequence = randomUUID()
   /** @type {Map<string, { error: unknown, at: number }>} The latest of each sequence. */
   #outages = new Map()
 
-  /** @param {string} name @param {import("./options").Options} options @param {import("..").QueueSettings} [defaults] */
-  constructor(name, { connection, prefix }, defaults) {
+  /** @param {string} name @param {import("./options").Options} options @param {import("..").QueueSettings} [fromOptions] */
+  constructor(name, { connection, prefix }, fromOptions) {
     this.name = name
     this.prefix = prefix || "bull"
-    this.remote = new RemoteQueue(queueNameOf(name, prefix), { ...defaults, ...settings[name] }, {})
+    const queueName = queueNameOf(name, prefix)
+    this.remote = new RemoteQueue(queueName, settingsOf(name, queueName.endsWith(".fifo"), fromOptions), {})
     const retryMs = (connection?.options ?? connection)?.enableOfflineQueue === false ? RETRY_MS : OFFLINE_RETRY_MS
     this.#sender = new Sender(this.remote, true)
     // A request is retried for as long as its latest call allows, so the calls must be close together.
@@ -124,6 +134,7 @@ class Store {
   async get(messageId) {
     if (!isMessageId(messageId)) return undefined
     const message = await this.request("GET", `/messages/${messageId}`).catch(nullIfMissing)
+    if (message?.state === "acknowledged" && this.#appliesRemoveOnComplete && isRemovedOnComplete(message)) return undefined
     if (TYPES[message?.state]) return withType(message, message.state)
     const deadId = await this.deadId()
     const dead = deadId && await this.request("GET", `/messages/${messageId}`, { deadId }).catch(nullIfMissing)
@@ -143,6 +154,13 @@ class Store {
         if (state === "visible" && message.receiveCount === 0) break
       }
     }
+    await this.explainMissing(String(id))
+  }
+
+  /** BullMQ keeps completed jobs by default, and applications poll for them. @param {string} id */
+  async explainMissing(id) {
+    if (!isGenerated(id) || (await this.request("GET")).finishedRetentionSeconds) return
+    warnOnce(`queue ${this.remote.name}: a job was not found; only a standard queue with the setting finishedRetentionSeconds keeps completed jobs`)
   }
 
   /** Resolves with the job's next messageId, or with nothing if it stays. @param {Message} dead @returns {Promise<string | undefined>} */

@@ -50,7 +50,7 @@ class Worker extends Base {
   constructor(name, processor, options = {}) {
     options = { autorun: true, concurrency: 1, lockDuration: 30_000, maxStalledCount: 1, ...options }
     const { autorun, concurrency, limiter, lockDuration, maxStalledCount, maxStartedAttempts, skipLockRenewal, ...others } = options
-    const store = new Store(name, options, { rateLimit: limiter ? rateLimitOf(limiter) : undefined })
+    const store = new Store(name, options, limiter ? { rateLimit: rateLimitOf(limiter) } : {})
     super("worker", store, options, ["active", "closed", "closing", "completed", "error", "failed", "paused", "progress", "ready", "resumed"])
     if (typeof processor !== "function") throw unsupported("sandboxed or manual processing")
     rejectOptions({ maxStartedAttempts, skipLockRenewal })
