@@ -13,7 +13,8 @@ class Base extends EventEmitter {
    */
   constructor(kind, store, options, events) {
     super()
-    rejectOptions(options.settings, "settings.")
+    // The worker reads the strategy, and the id of a repeatable job is not a hash.
+    rejectOptions({ ...options.settings, backoffStrategy: null, repeatKeyHashAlgorithm: null }, "settings.")
     this.#store = store
     this.name = store.name
     this.qualifiedName = `${store.prefix}:${store.name}`

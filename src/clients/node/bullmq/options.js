@@ -43,15 +43,23 @@ function settingsOf(name, isFifo, fromOptions) {
   return merged
 }
 
+/** The worker's backoffStrategy computes the delays of such a type. @param {string} [type] */
+const isCustomBackoff = (type = "fixed") => type !== "fixed" && type !== "exponential"
+
+/** @param {number} milliseconds */
+function backoffSeconds(milliseconds) {
+  const seconds = Math.ceil(milliseconds / 1000)
+  if (seconds > MAX_DELAY_SECONDS) warnOnce("a backoff is limited to 12 hours")
+  return Math.min(seconds, MAX_DELAY_SECONDS)
+}
+
 /** @param {number} retries @param {Options} backoff */
 function retryDelays(retries, { type = "fixed", delay = 0, ...others }) {
-  rejectOptions({ type: type !== "fixed" && type !== "exponential" }, "backoff.")
+  if (isCustomBackoff(type)) return undefined
   warnAboutOptions("backoff", others)
   if (retries === 0) return undefined
   const length = type === "fixed" ? 1 : Math.min(retries, MAX_RETRY_DELAYS)
-  const delays = Array(length).fill(0).map((_, index) => Math.ceil(delay * 2 ** index / 1000))
-  if (delays[length - 1] > MAX_DELAY_SECONDS) warnOnce("a backoff is limited to 12 hours")
-  return delays.map((seconds) => Math.min(seconds, MAX_DELAY_SECONDS))
+  return Array(length).fill(0).map((_, index) => backoffSeconds(delay * 2 ** index))
 }
 
 /** @param {import("./store").Store} store @param {number} priority */
@@ -106,4 +114,4 @@ function sendOptions(store, { attempts, jobId, ...kept }) {
   }
 }
 
-module.exports = { queueNameOf, sendOptions, settings, settingsOf, validName }
+module.exports = { backoffSeconds, isCustomBackoff, queueNameOf, sendOptions, settings, settingsOf, validName }

@@ -3,7 +3,7 @@
 const { randomUUID } = require("node:crypto")
 const { clearInterval, setInterval } = require("node:timers")
 const { setTimeout: sleep } = require("node:timers/promises")
-const { PermanentError, failedWith } = require("../lib/errors")
+const { PermanentError, failedWith, toError } = require("../lib/errors")
 const { readHandlers } = require("../lib/handlers")
 const { Job: { deliveryOf }, labelOf } = require("../lib/job")
 const { MAX_DELAY_SECONDS, checkNumber } = require("../lib/limits")
@@ -11,6 +11,7 @@ const { Loop } = require("../lib/loop")
 const { OutageLog } = require("../lib/retry")
 const { Base } = require("./base")
 const { Job } = require("./job")
+const { backoffSeconds, isCustomBackoff } = require("./options")
 const { Store } = require("./store")
 const { rejectCall, rejectMembers, rejectOptions, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
 
@@ -181,12 +182,34 @@ class Worker extends Base {
       job.returnvalue = await processor.call(this, job, undefined, processor.length > 2 ? received.signal : undefined)
     } catch (/** @type {any} */ error) {
       if (typeof error?.message === "string" && /^bullmq:(moved|rateLimit)/.test(error.message)) rejectCall(error.name)
-      throw isUnrecoverable(error) ? new PermanentError(error.message, { cause: error }) : error
+      if (isUnrecoverable(error)) throw new PermanentError(error.message, { cause: error })
+      if (isCustomBackoff(job.opts.backoff?.type) && !received.isLastAttempt) await this.#applyBackoffStrategy(received, error)
+      throw error
     }
     if (this.listenerCount("completed") > 0 && !delivery.ended) {
       this.#whenStored(received, () => this.#notify("completed", Object.assign(job, { finishedOn: Date.now() }), job.returnvalue, "active"))
     }
     return job.returnvalue
+  }
+
+  /**
+   * Sets the delay of the retry, or throws if there must be none. Without a working strategy, the package's default delays apply:
+   * immediate retries would use up the attempts before a worker with the strategy starts.
+   * @param {Received} received @param {unknown} thrown
+   */
+  async #applyBackoffStrategy(received, thrown) {
+    const error = toError(thrown)
+    const job = Object.assign(this.#jobOf(received), { failedReason: error.message })
+    const strategy = this.opts.settings?.backoffStrategy
+    if (!strategy) return warnOnce(`queue ${this.#store.remote.name}: the worker lacks settings.backoffStrategy, so a custom backoff gets the default delays`)
+    let delay
+    try {
+      delay = Number(await strategy(job.attemptsMade + 1, job.opts.backoff.type, thrown, job))
+    } catch (failure) {
+      return this.#emitError(failure)
+    }
+    if (delay === -1) throw new PermanentError(error.message, { cause: error })
+    deliveryOf(received).handler.delaysSeconds = [delay > 0 ? backoffSeconds(delay) : 0]
   }
 
   /** close() waits for this. @param {Error} error @param {Received} received */
