@@ -6,7 +6,7 @@ const { createHash } = require("node:crypto")
 const { MAX_ATTEMPTS, MAX_DELAY_SECONDS } = require("../lib/limits")
 const { MAX_RETRY_DELAYS } = require("../lib/message")
 const { shared } = require("../lib/shared")
-const { logged, rejectOptions, warnAboutOptions, warnOnce } = require("./unsupported")
+const { logged, rejectOptions, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
 
 /** @typedef {Record<string, any>} Options BullMQ's options, as the application passed them. */
 
@@ -89,7 +89,8 @@ function sendOptions(store, { attempts, jobId, ...kept }) {
   if (typeof kept.backoff === "number") kept.backoff = { type: "fixed", delay: kept.backoff }
   const { backoff, deduplication, delay, priority, removeOnComplete, removeOnFail, debounce, lifo, parent, repeat, sizeLimit, timestamp, ...others } = kept
   const { id: deduplicationId, ...mode } = deduplication ?? {}
-  rejectOptions({ debounce, lifo, parent, repeat, sizeLimit, timestamp })
+  rejectOptions({ debounce, lifo, parent, sizeLimit, timestamp })
+  if (repeat) throw unsupported('option "repeat" outside add()')
   rejectOptions(mode, "deduplication.")
   warnAboutOptions("job", others)
   if (deduplication && !deduplicationId) throw new TypeError('the option "deduplication" needs an id')

@@ -6,7 +6,8 @@ const { encodeJob } = require("../lib/message")
 const { Base } = require("./base")
 const { Job } = require("./job")
 const { sendOptions } = require("./options")
-const { listSchedulers, setSchedule, timingOf } = require("./schedulers")
+const { repeatKeyOf, timingOf } = require("./repeat")
+const { listRepeatableJobs, listSchedulers, removeOwnScheduler, setScheduler } = require("./schedulers")
 const { Store } = require("./store")
 const { defineMethod, rejectMembers, rethrowSendError, unsupported, warnAboutOptions, warnOnce } = require("./unsupported")
 
@@ -58,6 +59,7 @@ class Queue extends Base {
 
   /** @param {string} name @param {unknown} [data] @param {Options} [opts] */
   add(name, data, opts) {
+    if (opts?.repeat) return this.#addRepeatable(name, data, opts)
     return withCallerStack(() => this.#encode({ name, data, opts }).send())
   }
 
@@ -166,15 +168,16 @@ class Queue extends Base {
   /** @param {string} id @param {Options} repeat @param {NewJob} [template] */
   async upsertJobScheduler(id, repeat, template) {
     const { body, attributes, priority } = JSON.parse(this.#encode({ ...template, name: template?.name ?? id }).json)
+    warnAboutOptions("job scheduler", { deduplication: template?.opts?.deduplication })
     attributes["bullmq.scheduler"] = id
     attributes["bullmq.opts"] = JSON.stringify({ ...JSON.parse(attributes["bullmq.opts"] ?? "{}"), repeat })
-    await this.#setSchedule(id, { ...timingOf(repeat), body, attributes, priority, overlap: "skip" })
+    await this.#track(setScheduler(this.#store, id, { ...timingOf(repeat), body, attributes, priority, overlap: "skip" }))
     return new Job(this.#store, { messageId: `repeat:${id}`, body, attributes })
   }
 
   /** @param {string} id */
   removeJobScheduler(id) {
-    return this.#setSchedule(id)
+    return this.#track(setScheduler(this.#store, id))
   }
 
   async getJobSchedulers(start = 0, end = -1, ascending = false) {
@@ -187,6 +190,29 @@ class Queue extends Base {
     return (await this.getJobSchedulers()).find(({ key }) => key === id)
   }
 
+  /** As in BullMQ 5, the calls for repeatable jobs also apply to job schedulers. */
+  async getRepeatableJobs(start = 0, end = -1, ascending = false) {
+    await Promise.allSettled(this.#scheduling)
+    return range(await listRepeatableJobs(this.#store), start, end, ascending)
+  }
+
+  /** @param {string} name @param {Options} repeat @param {string} [jobId] */
+  async removeRepeatable(name, repeat, jobId) {
+    return this.removeRepeatableByKey(repeatKeyOf(name, repeat ?? {}, jobId))
+  }
+
+  /** @param {string} key */
+  removeRepeatableByKey(key) {
+    return this.#track(removeOwnScheduler(this.#store, key))
+  }
+
+  /** The jobId is only a part of the scheduler's id, and not the key of its runs. @param {string} name @param {unknown} data @param {Options} opts */
+  async #addRepeatable(name, data, { repeat, jobId, delay, ...opts }) {
+    if (delay) throw unsupported('option "repeat" with "delay"')
+    delete opts.repeatJobKey
+    return this.upsertJobScheduler(repeatKeyOf(name, repeat, jobId), { ...repeat, ...jobId && { jobId } }, { name: name ?? "", data, opts })
+  }
+
   /** Checks the job, and copies its data, which the caller may change before it is sent. @param {NewJob} job */
   #encode({ name, data = {}, opts }) {
     if (!name) warnOnce('a job without a name gets the name "default"')
@@ -197,9 +223,8 @@ class Queue extends Base {
     return { json, send }
   }
 
-  /** @param {string} id @param {Options} [entry] */
-  #setSchedule(id, entry) {
-    const call = setSchedule(this.#store, id, entry)
+  /** close() and the lists of schedulers wait for such a change. @param {Promise<boolean>} call */
+  #track(call) {
     this.#scheduling.add(call)
     return call.finally(() => this.#scheduling.delete(call))
   }
@@ -213,10 +238,6 @@ for (const name of ["Active", "Completed", "Delayed", "Failed", "Prioritized", "
     return this.getJobCountByTypes(type)
   })
 }
-
-// BullMQ 5 has these. The option "repeat" is rejected, so no such job exists.
-defineMethod(Queue.prototype, "getRepeatableJobs", async () => [])
-for (const name of ["removeRepeatable", "removeRepeatableByKey"]) defineMethod(Queue.prototype, name, async () => false)
 
 rejectMembers(Queue.prototype, {
   async: `addJobLog exportPrometheusMetrics getCountsPerPriority getDebounceJobId getDeduplicationJobId getDependencies getGlobalConcurrency
