@@ -1,6 +1,7 @@
 "use strict"
 
 const { parseJson } = require("../lib/connection")
+const { checkNumber } = require("../lib/limits")
 const { jobName } = require("../lib/message")
 const { Store } = require("./store")
 const { defineMethod, rejectMembers, unsupported, warnOnce } = require("./unsupported")
@@ -10,6 +11,12 @@ const parseTime = (timestamp, earliest) => timestamp ? Math.max(Date.parse(times
 
 /** Removes the names of the job and the error. @param {string | undefined} reason @param {string} prefix */
 const messageOf = (reason, prefix) => reason?.startsWith(prefix) ? reason.slice(prefix.length).replace(/^.*?: /, "") : reason
+
+/** After changeDelay(), only the due time has the delay. @param {import("./store").Message} message @param {number} option */
+function delayOf({ deliverAt, sentAt }, option) {
+  const stored = deliverAt ? Date.parse(deliverAt) - Date.parse(sentAt) : option
+  return Math.abs(stored - option) < 1000 ? option : stored
+}
 
 class Job {
   #store
@@ -31,7 +38,7 @@ class Job {
     this.prefix = store.prefix
     this.queueQualifiedName = `${store.prefix}:${store.name}`
     this.opts = Object.assign({}, parseJson(attributes["bullmq.opts"]), jobId && { jobId }, { attempts: Number(attributes["job.attempts"] ?? 1) })
-    this.delay = !type || type === "delayed" ? this.opts.delay ?? 0 : 0
+    this.delay = !type || type === "delayed" ? delayOf(message, this.opts.delay ?? 0) : 0
     this.priority = this.opts.priority ?? 0
     this.deduplicationId = this.opts.deduplication?.id
     this.repeatJobKey = attributes["bullmq.scheduler"] ?? attributes["ezgh.schedule"]
@@ -93,7 +100,21 @@ class Job {
     Object.assign(this, { failedReason: null, finishedOn: null, processedOn: null })
   }
 
-  /** A retry() or a later add() gives a jobId another message. */
+  /** @param {number} delay */
+  async changeDelay(delay) {
+    if (!this.opts.jobId) throw unsupported("changeDelay() for a job without a jobId")
+    const delaySeconds = Math.ceil(checkNumber("the delay", Math.max(delay, 0), 0, Number.MAX_SAFE_INTEGER) / 1000)
+    await this.#store.inOrder(async () => {
+      const message = await this.#store.findUnreceived(this.opts.jobId)
+      if (message?.type !== "delayed" || message.receiveCount > 0) throw unsupported("changeDelay() for a job that is not delayed, or has already run")
+      const messageId = await this.#store.reschedule(message, delaySeconds)
+      if (!messageId) throw new Error(`job ${this.id} has started or was removed, so its delay was not changed`)
+      this.#messageId = messageId
+    })
+    this.delay = delay
+  }
+
+  /** A retry(), a changeDelay() or a later add() gives a jobId another message. */
   async #lookUp() {
     return await this.#store.get(this.#messageId) ?? this.#store.find(this.opts.jobId)
   }
@@ -105,7 +126,7 @@ for (const state of ["Active", "Completed", "Delayed", "Failed", "Waiting"]) {
 
 rejectMembers(Job, { async: "addJobLog create createBulk", sync: "fromJSON optsFromJSON" })
 rejectMembers(Job.prototype, {
-  async: `addJob changeDelay changePriority clearLogs extendLock getChildrenValues getDependencies getDependenciesCount getFailedChildrenValues
+  async: `addJob changePriority clearLogs extendLock getChildrenValues getDependencies getDependenciesCount getFailedChildrenValues
     getIgnoredChildrenFailures isWaitingChildren moveToCompleted moveToDelayed moveToFailed moveToWait moveToWaitingChildren promote
     removeChildDependency removeDeduplicationKey removeUnprocessedChildren updateData waitUntilFinished`,
   sync: "asJSON asJSONSandbox discard toFlowEntry",

@@ -15,7 +15,7 @@ const { RemoteQueue, deadNameOf } = require("../lib/remote-queue")
 const { RETRY_MS } = require("../lib/retry")
 const { Sender } = require("../lib/sender")
 const { queueNameOf, settings, settingsOf } = require("./options")
-const { logged, warnOnce } = require("./unsupported")
+const { logged, rethrowSendError, warnOnce } = require("./unsupported")
 
 /** @typedef {Record<string, any>} Message From a peek or a get. Its `type` is BullMQ's state, and `deadId` the dead-letter queue that has it. */
 
@@ -35,6 +35,13 @@ const isGenerated = (id) => isMessageId(id) && id[14] === "7"
 
 /** @param {Message} message */
 const isRemovedOnComplete = ({ attributes }) => [true, 0].includes(parseJson(attributes?.["bullmq.opts"])?.removeOnComplete)
+
+/** The fields of a send that repeats the message. @param {Message} message */
+const copyOf = ({ body, attributes }) => ({
+  body,
+  attributes: Object.fromEntries(Object.entries(attributes).filter(([name]) => !name.startsWith("ezgh."))),
+  priority: Number(attributes["ezgh.priority"] ?? 0),
+})
 
 class Store {
   // A switch that was copied without these defaults relies on removeOnComplete being ignored.
@@ -141,11 +148,16 @@ class Store {
     return dead?.state in TYPES && !dead.finishedAt ? withType(dead, dead.state, deadId) : undefined
   }
 
+  /** @param {string} jobId @returns {Promise<Message | undefined>} */
+  async findUnreceived(jobId) {
+    const { messages: [message] } = await this.request("GET", `/messages?key=${encodeURIComponent(String(encodeKey(jobId)))}`)
+    return message && withType(message, message.deliverAt ? "delayed" : "visible")
+  }
+
   /** @param {string} id A jobId or a messageId. @returns {Promise<Message | undefined>} */
   async find(id) {
     if (!id) return undefined
-    const { messages: [unreceived] } = await this.request("GET", `/messages?key=${encodeURIComponent(String(encodeKey(id)))}`)
-    const found = unreceived ? withType(unreceived, unreceived.deliverAt ? "delayed" : "visible") : await this.get(String(id))
+    const found = await this.findUnreceived(id) ?? await this.get(String(id))
     if (found) return found
     // A key finds no job that has started. Among the visible jobs, a peek lists those first, and they can start again meanwhile.
     for (const state of ["inFlight", "visible", "inFlight"]) {
@@ -164,17 +176,35 @@ class Store {
   }
 
   /** Resolves with the job's next messageId, or with nothing if it stays. @param {Message} dead @returns {Promise<string | undefined>} */
-  async requeue({ messageId, deadId, body, attributes: stored }) {
-    const key = encodeKey(stored["bullmq.jobId"])
+  async requeue(dead) {
+    const { messageId, deadId } = dead
+    const key = encodeKey(dead.attributes["bullmq.jobId"])
     if (!key) return (await this.request("POST", "/redrive", { body: { messageIds: [messageId] }, deadId })).moved > 0 ? messageId : undefined
     // A redrive would not restore the key.
-    const attributes = Object.fromEntries(Object.entries(stored).filter(([name]) => !name.startsWith("ezgh.")))
-    const priority = Number(stored["ezgh.priority"] ?? 0)
     const headers = { "Idempotency-Key": `retry ${messageId}` } // another process may retry the same job
-    const { messages: [sent] } = await this.request("POST", "/messages", { body: { body, attributes, priority, key, ifExists: "keepUnfinished" }, headers })
+    const { messages: [sent] } = await this.request("POST", "/messages", { body: { ...copyOf(dead), key, ifExists: "keepUnfinished" }, headers })
     if (sent.duplicate) return undefined
     await this.delete([{ messageId, deadId }])
     return sent.messageId
+  }
+
+  /**
+   * Replaces a job by its key. Resolves with its next messageId, or with nothing if it has started or was removed meanwhile.
+   * @param {Message} delayed @param {number} delaySeconds
+   */
+  async reschedule(delayed, delaySeconds) {
+    const key = delayed.attributes["ezgh.key"]
+    if (delayed.bodyLost || !key) throw logged(new Error(`queue ${this.remote.name}: changeDelay() cannot replace a job whose stored data or key is missing`))
+    const body = { ...copyOf(delayed), key, delaySeconds }
+    const headers = { "Idempotency-Key": randomUUID() }
+    let attempts = 0
+    const { messages: [sent] } = await this.retry(() => {
+      attempts++
+      return this.remote.request("POST", "/messages", body, { headers, expects: "messages" })
+    }).catch(rethrowSendError)
+    // If an earlier attempt has replaced the job, the copy is all that is left of it.
+    if (sent.replaced || sent.duplicate || attempts > 1) return sent.messageId
+    await this.delete([sent])
   }
 
   /** @param {Message[]} messages Up to 100, from one queue. */
