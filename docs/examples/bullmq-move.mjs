@@ -1,27 +1,129 @@
-// Moves a queue's waiting and delayed jobs from Redis, in an application that has the switch. See docs/jobs/migrate.md.
+// Moves a queue's waiting, delayed and interrupted jobs from Redis, in an application that has the switch. See docs/jobs/migrate.md.
+// It names each job, flow and scheduler that stays behind, and then exits with 1. Failed jobs stay without a report.
 //
 //     REDIS_URL=redis://… node bullmq-move.mjs QUEUE [PREFIX]
 
+import { createHash } from "node:crypto"
 import { Queue } from "bullmq"
 import { Queue as OldQueue } from "bullmq-original"
 
-const [name, prefix = "bull"] = process.argv.slice(2)
-const options = { connection: { url: process.env.REDIS_URL }, prefix }
-if (!name || !options.connection.url) throw new Error("set REDIS_URL, and pass the queue's name")
-if (!("settings" in await import("bullmq"))) throw new Error("install the switch first")
-const [old, queue] = [new OldQueue(name, options), new Queue(name, options)]
+/** @import { Job } from "bullmq-original" */
+/** @typedef {{ key: string, name: string, pattern?: string, every?: number | string, tz?: string }} Scheduler */
 
-for (const job of await old.getJobs(["waiting", "prioritized", "delayed"], 0, -1, true)) {
-  if (job.parent || job.repeatJobKey) continue
-  try {
-    const jobId = job.opts.deduplication ? undefined : job.id
-    const delay = job.delay && Math.max((job.processedOn ?? job.timestamp) + job.delay - Date.now(), 0)
-    await queue.add(job.name, job.data, { ...job.opts, jobId, delay, priority: job.priority })
-    await job.remove()
-  } catch (error) {
-    console.error(`${job.id} was not moved: ${error}`)
-    process.exitCode = 1
+// The key that BullMQ computes for a repeatable job
+const COMPUTED_KEY = /^[\da-f]{32,}$|(:.*){4}/
+
+/** Older versions of BullMQ ignore the option `url`, and would read the Redis on localhost. @param {string} url */
+function connectionTo(url) {
+  if (url.startsWith("/")) return { path: url }
+  if (!/^rediss?:/.test(url) || !URL.canParse(url)) throw new Error("set REDIS_URL to a redis:// or rediss:// URL, or to a socket's path")
+  const { protocol, hostname, port, pathname, username, password } = new URL(url)
+  return {
+    url, host: hostname.replace(/[[\]]/g, ""), port: Number(port || 6379), db: Number(pathname.slice(1)),
+    username: decodeURIComponent(username), password: decodeURIComponent(password), ...protocol === "rediss:" && { tls: {} },
   }
 }
 
+const [name, prefix = "bull"] = process.argv.slice(2)
+const options = { connection: connectionTo(process.env.REDIS_URL ?? ""), prefix }
+if (!name) throw new Error("pass the queue's name")
+if (!("settings" in await import("bullmq"))) throw new Error("install the switch first")
+const [old, queue] = [new OldQueue(name, options), new Queue(name, options)]
+
+/** @param {string} problem */
+function report(problem) {
+  console.error(problem)
+  process.exitCode = 1
+}
+
+/** @param {Scheduler} scheduler */
+const timingOf = ({ pattern, every }) => String(pattern || every)
+
+/** BullMQ 5 hashes the key that a repeatable job has here. @param {Scheduler} before @param {Scheduler} now */
+const hasSameKey = (before, now) => [now.key, createHash("md5").update(now.key).digest("hex")].includes(before.key)
+
+/** Schedulers with chosen ids can differ in nothing else, such as one per user. @param {Scheduler} before @param {Scheduler} now */
+const isSameRepeatable = (before, now) =>
+  COMPUTED_KEY.test(before.key) && before.name === now.name && timingOf(before) === timingOf(now) && (!before.tz || before.tz === now.tz)
+
+async function reportMissingSchedulers() {
+  /** @type {Scheduler[]} */
+  let missing = (await (old.getJobSchedulers?.() ?? old.getRepeatableJobs())).filter(Boolean)
+  if (missing.length === 0) return
+  // The second list has the timings as the application gave them.
+  const unmatched = new Map([...await queue.getJobSchedulers(), ...await queue.getRepeatableJobs()].map((each) => [each.key, each]))
+  for (const matches of [hasSameKey, isSameRepeatable]) {
+    missing = missing.filter((before) => {
+      const match = [...unmatched.values()].find((now) => matches(before, now))
+      unmatched.delete(match?.key)
+      return !match
+    })
+  }
+  for (const each of missing) report(`the new queue lacks the scheduler ${each.key} (job ${each.name}, ${timingOf(each)}); create it if you still need it`)
+}
+
+/** @param {Job} job */
+async function belongsToFlow(job) {
+  return job.parent || Object.values(await job.getDependenciesCount()).some(Boolean) || job.isWaitingChildren()
+}
+
+/** A worker that ends without close() leaves its jobs active, and their locks expire. @param {Job} job */
+async function isLocked(job) {
+  const redis = await (old.client ?? old.backend.client)
+  return await redis.get(`${old.toKey(job.id)}:lock`) !== null
+}
+
+/** Returns the options of the job's copy, or nothing if the new queue's scheduler adds its own. Throws if the job must stay. @param {Job} job */
+async function optionsOfCopy(job) {
+  const isActive = await job.isActive()
+  if (!isActive && (job.repeatJobKey || job.opts.prevMillis)) return undefined
+  if (await belongsToFlow(job)) throw new Error("it belongs to a flow")
+  if (isActive && await isLocked(job)) throw new Error("it may still be running; stop the old workers, and repeat this after their lockDuration")
+
+  // An interrupted run of a scheduler becomes a plain job.
+  const opts = { ...job.opts, repeat: undefined, prevMillis: undefined, timestamp: undefined }
+  const delay = isActive ? 0 : job.delay && Math.max((job.processedOn ?? job.timestamp) + job.delay - Date.now(), 0)
+  return { ...opts, jobId: opts.deduplication ? undefined : job.id, delay, priority: job.priority ?? opts.priority }
+}
+
+/** Resolves with whether the queue was running. */
+async function pauseNewQueue() {
+  const wasRunning = !await queue.isPaused()
+  if (wasRunning) await queue.pause()
+  const resume = `new (require("bullmq").Queue)(${JSON.stringify(name)}, ${JSON.stringify({ prefix })}).resume()`
+  console.error(`the new queue is now paused, like the old one. To resume it, run:\n  node -e '${resume.replaceAll("'", "\\u0027")}'`)
+  return wasRunning
+}
+
+async function moveJobs() {
+  let mustPause = await old.isPaused()
+  let hasPaused = false
+  let added = 0
+  for (const job of await old.getJobs(["active", "waiting", "prioritized", "delayed", "waiting-children"], 0, -1, true)) {
+    const reportJob = (/** @type {Error} */ error) => report(`${job.id} (${job.name}) was not moved: ${error.message}`)
+    const opts = job && await optionsOfCopy(job).catch(reportJob)
+    if (!opts) continue
+    if (mustPause) {
+      hasPaused = await pauseNewQueue().catch((cause) => {
+        throw new Error(`nothing was moved, because the old queue is paused, and pausing the new one failed: ${cause.message}`, { cause })
+      })
+      mustPause = false
+    }
+    try {
+      await queue.add(job.name, job.data, opts)
+      added++
+      await job.remove()
+    } catch (/** @type {any} */ error) {
+      reportJob(error)
+    }
+  }
+  console.log(`jobs added to the new queue: ${added}`)
+  if (hasPaused && added === 0) {
+    await queue.resume()
+    console.error("the new queue was resumed, because it rejected every job")
+  }
+}
+
+await moveJobs().catch((error) => report(error.message))
+await reportMissingSchedulers().catch((error) => report(`the schedulers were not compared: ${error.message}`))
 await old.close()
