@@ -102,6 +102,15 @@ for (const [title, ...libraries] of [["release to current", release, current], [
       assert.deepEqual([await queue.removeJobScheduler("leap.day"), await other.getJobSchedulers()], [true, []])
     })
 
+    it("an unchanged job scheduler is not written again", async (test) => {
+      const [{ queue }, { open }] = share(test, libraries)
+      let writes = 0
+      for (const each of [queue, await proxied(open, /^PATCH/, (request, forward) => forward(writes++))]) {
+        for (const repeat of [YEARLY, { pattern: "0 0 3 * * *" }, { every: HOUR }]) await each.upsertJobScheduler(JSON.stringify(repeat), repeat, { opts: { attempts: 2 } })
+      }
+      assert.equal(writes, 0)
+    })
+
     it("they do not edit the job schedulers together", async (test) => {
       const [{ open }, { open: openOther, queue: other }] = share(test, libraries)
       const [editing, checkedOut] = [gate(), gate()]
@@ -119,3 +128,26 @@ for (const [title, ...libraries] of [["release to current", release, current], [
     })
   })
 }
+
+it("the release runs and keeps a repeatable job, and its schedulers are listed beside it", async (test) => {
+  const [{ queue }, { queue: old, work }] = share(test, [current, release])
+  await queue.add("tick", 5, { repeat: { every: 1000 }, jobId: "one" })
+  await old.upsertJobScheduler("leap.day", YEARLY)
+  assert.deepEqual(pick((await event(work(async () => {}), "completed"))[0], "name data"), { name: "tick", data: 5 })
+  const keys = (await queue.getRepeatableJobs()).map(({ key }) => key)
+  assert.deepEqual(keys, ["leap.day", "tick:one:::1000"])
+  assert.deepEqual([await queue.removeRepeatableByKey(keys[0]), await old.removeJobScheduler(keys[1]), await old.getJobSchedulers()], [true, true, []])
+})
+
+it("the release runs a job whose delay was changed, and retries it despite its custom backoff", async (test) => {
+  const [{ queue }, { work }] = share(test, [current, release])
+  await (await queue.add("a", 1, { jobId: "one", delay: HOUR, attempts: 2, backoff: { type: "own" }, removeOnFail: true })).changeDelay(0)
+  const [job] = await event(work(fail), "failed")
+  assert.deepEqual([job.id, job.data, await job.getState()], ["one", 1, "delayed"])
+})
+
+it("the release's folder keeps no completed jobs", async (test) => {
+  const [{ queue, work }] = share(test, [current])
+  const [job] = await Promise.all([queue.add("a"), event(work(async () => {}), "completed")])
+  assert.equal(await job.getState(), "unknown")
+})

@@ -1,18 +1,20 @@
-// Each method, field, option and event in BullMQ's type declarations works, throws with its name, warns, or is a listed difference.
+// Each method, field, option and event in the type declarations of BullMQ 5 and 6 works, throws and logs its name, warns, or is a listed difference.
 // A method, option or event counts as working if another test of this folder uses it.
 
 import assert from "node:assert/strict"
-import { readFileSync, writeFileSync } from "node:fs"
+import { execFileSync } from "node:child_process"
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { it } from "node:test"
 import { require } from "../node/helpers.mjs"
-import { BULLMQ, differences, logged, ours, setUp } from "./helpers.mjs"
+import { BULLMQ, REFERENCES, differences, logged, manual, ours, setUp } from "./helpers.mjs"
 
 const ts = require(process.env.TYPESCRIPT)
 const index = require.resolve(`${BULLMQ}/dist/esm/index.d.ts`)
-const program = ts.createProgram([index], { types: [], lib: ["lib.es5.d.ts"], moduleResolution: ts.ModuleResolutionKind.Node10 })
+const indexes = Object.values(REFERENCES).map((folder) => require.resolve(`${folder}/dist/esm/index.d.ts`))
+const program = ts.createProgram(indexes, { types: [], lib: ["lib.es5.d.ts"], moduleResolution: ts.ModuleResolutionKind.Node10 })
 const checker = program.getTypeChecker()
-const exported = new Map(checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(index))).map((symbol) => [symbol.name, symbol]))
-const tests = ["scenarios", "queue", "worker"].map((name) => readFileSync(new URL(`${name}.mjs`, import.meta.url), "utf8")).join()
+const exported = indexes.flatMap((file) => checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))))
+const tests = ["scenarios", "queue", "schedulers", "worker"].map((name) => readFileSync(new URL(`${name}.mjs`, import.meta.url), "utf8")).join()
 
 const REDIS_TUNING = ["blockingConnection", "drainDelay", "lockRenewTime", "maximumRateLimitDelay", "runRetryDelay", "skipMetasUpdate",
   "skipStalledCheck", "skipVersionCheck", "skipWaitingForReady", "stalledInterval", "streams"]
@@ -22,12 +24,12 @@ const FLOW_FIELDS = ["deferredFailure", "parent", "parentKey"]
 const isListed = (name) => Object.values(differences).some((row) => row.includes(`\`${name}\``))
 
 function membersOf(typeName, isStatic) {
-  const symbol = exported.get(typeName)
-  const members = (isStatic ? checker.getTypeOfSymbol(symbol) : checker.getDeclaredTypeOfSymbol(symbol)).getProperties()
+  const members = exported.filter(({ name }) => name === typeName)
+    .flatMap((symbol) => (isStatic ? checker.getTypeOfSymbol(symbol) : checker.getDeclaredTypeOfSymbol(symbol)).getProperties())
     .map(({ name, declarations }) => ({ name, node: declarations?.[0] }))
-    .filter(({ node }) => node?.getSourceFile().fileName.includes("/bullmq/") && !(ts.getCombinedModifierFlags(node) & ts.ModifierFlags.NonPublicAccessibilityModifier))
+    .filter(({ node }) => /\/(bullmq5?|cron-parser)\//.test(node?.getSourceFile().fileName) && !(ts.getCombinedModifierFlags(node) & ts.ModifierFlags.NonPublicAccessibilityModifier))
   assert.ok(isStatic || members.length > 1, `${typeName} has members`)
-  return members
+  return new Map(members.map((member) => [member.name, member])).values()
 }
 
 /** Resolves with how the call names `name`: "throws", "rejects", "warns" or undefined. */
@@ -40,7 +42,7 @@ async function reactionTo(name, call) {
     how = "rejects"
     await result
   } catch (error) {
-    return hasName(error.message) && error.message.includes("does not support") ? how : undefined
+    return hasName(error.message) && error.message.includes("does not support") && logged.includes(`ngx-queues: ${error.message}`) ? how : undefined
   }
   return logged.slice(earlier).some(hasName) ? "warns" : undefined
 }
@@ -68,11 +70,11 @@ for (const [typeName, working, use] of [
   ["QueueOptions", "defaultJobOptions", ({ open }, options) => open(options)],
   ["WorkerOptions", "autorun concurrency lockDuration maxStalledCount name", ({ work }, options) => work(() => {}, { ...options, autorun: false })],
   ["RateLimiterOptions", "max duration", ({ work }, limiter) => work(() => {}, { limiter, autorun: false })],
-  ["AdvancedOptions", "", ({ open }, settings) => open({ settings })],
+  ["AdvancedOptions", "backoffStrategy", ({ open }, settings) => open({ settings })],
   ["JobsOptions", "deduplication", ({ queue }, options) => queue.add("a", 1, options)],
-  ["BackoffOptions", "", ({ queue }, backoff) => queue.add("a", 1, { backoff })],
+  ["BackoffOptions", "type", ({ queue }, backoff) => queue.add("a", 1, { backoff })],
   ["DeduplicationOptions", "id", ({ queue }, options) => queue.add("a", 1, { deduplication: { id: "a", ...options } })],
-  ["RepeatOptions", "pattern every tz", ({ queue }, options) => queue.upsertJobScheduler("a", { pattern: "@daily", ...options })],
+  ["RepeatOptions", "pattern every tz key utc", ({ queue }, options) => queue.upsertJobScheduler("a", { pattern: "@daily", ...options })],
 ]) {
   it(typeName, async (test) => {
     const context = setUp(test)
@@ -125,11 +127,24 @@ it("the module and the switch have BullMQ's types", () => {
 })
 
 it("what would stay on Redis throws", () => {
-  for (const name of ["FlowProducer", "Job", "JobScheduler", "QueueEvents", "QueueEventsProducer", "withBackend"]) {
-    assert.ok(exported.has(name))
+  for (const name of ["FlowProducer", "Job", "JobScheduler", "QueueEvents", "QueueEventsProducer", "QueueGetters", "Repeat", "withBackend"]) {
+    assert.ok(exported.some((symbol) => symbol.name === name))
     assert.throws(() => new class extends ours[name] {}(), new RegExp(`does not support.* ${name}\\b`))
   }
   assert.throws(() => new ours.Queue("a").client, /property "client"/)
   assert.match(logged.join(), /updateData\(\)/)
   assert.throws(() => new ours.Worker("a", "processor.js"), /sandboxed/)
+})
+
+it("the manual's grep finds unsupported calls, but neither supported ones nor dependencies", () => {
+  const unsupported = ['new QueueEvents("a")', "@InjectFlowProducer()", "throw new DelayedError()", "useWorkerThreads: true", "sent.waitUntilFinished(events)",
+    "worker.getNextJob(token)", "job.moveToDelayed(1)", "job?.updateData({})", "delayedJob.promote()", "mail.setGlobalConcurrency(1)", "mail.obliterate()",
+    "await this.mailQueue.client", "queue.getMetrics()", 'redis.keys("bull:*")', "lifo: true", "deduplication: { id, ttl: 5 }", "repeat: { every: 1000, limit: 3 }"]
+  const supported = ['queue.add("a", 1, { repeat: { every: 1000 } })', "job.changeDelay(1)", "queue.getRepeatableJobs()", "deduplication: { id }",
+    "throw new UnrecoverableError()", "database.client", "form.updateData()"]
+  const cwd = `${process.env.TMPDIR}/application`
+  mkdirSync(`${cwd}/node_modules`, { recursive: true })
+  for (const file of ["jobs.ts", "node_modules/index.js"]) writeFileSync(`${cwd}/${file}`, [...unsupported, ...supported].join("\n"))
+  assert.equal(execFileSync("bash", ["-c", /^grep [^`]*/m.exec(manual)[0]], { cwd, encoding: "utf8" }),
+    unsupported.map((line, index) => `./jobs.ts:${index + 1}:${line}\n`).join(""))
 })

@@ -1,11 +1,10 @@
-// Each scenario runs on BullMQ and on the module. If their results differ, it names its row in the manual.
+// Each scenario runs on BullMQ 5 and 6, and on the module. If their results differ, it names its row in the manual.
 
 import assert from "node:assert/strict"
 import { describe, it } from "node:test"
 import { require, times, until } from "../node/helpers.mjs"
-import { BULLMQ, HOUR, dataOf, differences, event, fail, gate, ours, pick, setUp } from "./helpers.mjs"
+import { BULLMQ, HOUR, KEEP_COMPLETED, REFERENCES, dataOf, differences, event, fail, gate, ours, pick, runOne, setUp } from "./helpers.mjs"
 
-const original = require(BULLMQ)
 const YEARLY = { pattern: "0 0 3 29 2 *" }
 // Version 0.7.0 reorders a request in which only some jobs have a key.
 const KEYED_STEP = process.env.SERVER_RELEASE === "0.7.0" ? 1 : 7
@@ -29,13 +28,7 @@ async function runOrder({ work }, count) {
   return order
 }
 
-/** Runs one job until the event, and stops its worker. */
-async function runOne({ queue, work }, name, opts, processor = name === "failed" ? fail : async () => 7) {
-  const worker = work(processor)
-  const [[job]] = await Promise.all([event(worker, name), queue.add("a", 1, opts)])
-  await worker.close()
-  return job
-}
+const nextRunOf = async (queue) => new Date((await queue.getJobSchedulers())[0].next)
 
 const SCENARIOS = [{
   title: "events come in order, with one object per attempt",
@@ -89,6 +82,7 @@ const SCENARIOS = [{
   expected: [2, [0, 2]],
 }, ...Object.entries({ plain: () => ({}), keyed: (index) => index % KEYED_STEP ? {} : { jobId: `job-${index}` } }).map(([kind, optsOf]) => ({
   title: `close() waits for ${kind} adds, which keep their order and data`,
+  versions: [6], // version 5 reads the data later
   async run(context) {
     const data = { index: 0 }
     await context.queue.waitUntilReady()
@@ -103,8 +97,9 @@ const SCENARIOS = [{
   expected: "late",
 }, {
   title: "UnrecoverableError and its subclasses end the attempts",
-  async run({ queue, work }) {
-    const errors = [new original.UnrecoverableError("gone"), new class Declined extends original.UnrecoverableError {}("declined")]
+  async run({ queue, work, library }) {
+    const { UnrecoverableError } = library === ours ? require(BULLMQ) : library
+    const errors = [new UnrecoverableError("gone"), new class Declined extends UnrecoverableError {}("declined")]
     const seen = []
     const worker = work(({ data }) => Promise.reject(errors[data])).on("failed", (job, error) => seen.push(errors.indexOf(error)))
     await Promise.all([event(worker, "failed", 2), ...times(2, (data) => queue.add("a", data, { attempts: 5, backoff: HOUR }))])
@@ -192,6 +187,10 @@ const SCENARIOS = [{
   },
   expected: [[0, 1], [3, 2], [0], [3, 4], [4], []],
 }, {
+  title: "a queue has no global concurrency",
+  run: ({ queue }) => queue.getGlobalConcurrency(),
+  expected: null,
+}, {
   title: "a paused queue keeps its jobs",
   async run(context) {
     const { queue } = context
@@ -248,6 +247,109 @@ const SCENARIOS = [{
   },
   expected: 2,
 }, {
+  title: "a completed job is found, unless it has removeOnComplete",
+  defaults: KEEP_COMPLETED,
+  async run(context) {
+    const seen = []
+    for (const removeOnComplete of [undefined, 5, true, 0]) {
+      const job = await runOne(context, "completed", { removeOnComplete })
+      const found = await context.queue.getJob(job.id)
+      seen.push([await context.queue.getJobState(job.id), found?.name, found?.data, found?.returnvalue, found?.attemptsMade].join())
+    }
+    return seen
+  },
+  expected: ["completed,a,1,7,1", "completed,a,1,7,1", "unknown,,,,", "unknown,,,,"],
+}, {
+  title: "a repeatable job runs with its data and options",
+  versions: [5],
+  async run({ open, work }) {
+    const queue = open({ settings: { repeatKeyHashAlgorithm: "sha256" } })
+    const { repeatJobKey } = await queue.add("tick", 5, { repeat: { every: 1000 }, jobId: "one", attempts: 3, repeatJobKey: "ignored" })
+    const [job] = await event(work(async () => {}), "completed", 2)
+    assert.deepEqual([job.repeatJobKey, job.id === "one", repeatJobKey === "ignored"], [repeatJobKey, false, false])
+    return [job.name, job.data, job.opts.attempts, job.opts.repeat.jobId, await queue.removeRepeatableByKey(repeatJobKey)]
+  },
+  expected: ["tick", 5, 3, "one", true],
+}, {
+  title: "another timing or jobId is another repeatable job, unless it has a key",
+  versions: [5],
+  async run({ queue }) {
+    const counts = []
+    for (const [repeat, jobId] of [[YEARLY], [YEARLY], [YEARLY, "one"], [{ ...YEARLY, jobId: "one" }], [{ ...YEARLY, tz: "UTC" }], [{ every: HOUR }],
+      [{ ...YEARLY, key: "k" }], [{ every: HOUR, key: "k" }]]) {
+      await queue.add("a", 1, { repeat, jobId })
+      counts.push((await queue.getRepeatableJobs()).length)
+    }
+    const removed = [await queue.removeRepeatable("a", YEARLY, "one"), await queue.removeRepeatable("a", YEARLY, "one"), await queue.removeRepeatable("a", { key: "k" })]
+    return [counts, removed, (await queue.getRepeatableJobs(0, 1)).length]
+  },
+  expected: [[1, 1, 2, 2, 3, 4, 5, 5], [true, false, true], 2],
+}, {
+  title: "repeatable jobs are listed as they were given, and removed by those values",
+  versions: [5],
+  async run({ queue }) {
+    for (const repeat of [YEARLY, { ...YEARLY, tz: "Asia/Tokyo" }, { every: 1500 }, { pattern: "*/10 * * * * *", utc: true }]) await queue.add("a", 1, { repeat })
+    const seen = []
+    for (const { name, pattern, every, tz, id, next } of await queue.getRepeatableJobs()) {
+      seen.push(`${pattern} ${every} ${tz} ${next > 0} ${await queue.removeRepeatable(name, { pattern, every, tz }, id)}`)
+    }
+    return [seen.sort(), await queue.getJobSchedulers()]
+  },
+  expected: [["*/10 * * * * * null null true true", "0 0 3 29 2 * null Asia/Tokyo true true", "0 0 3 29 2 * null null true true", "null 1500 null true true"], []],
+}, {
+  title: "the calls for repeatable jobs remove a scheduler",
+  versions: [5],
+  async run({ queue }) {
+    await queue.upsertJobScheduler("old", YEARLY)
+    const [{ key }] = await queue.getRepeatableJobs()
+    return [key, await queue.removeRepeatableByKey(key), await queue.removeRepeatableByKey(key), await queue.getJobSchedulers()]
+  },
+  expected: ["old", true, false, []],
+}, {
+  title: "utc selects the time zone",
+  versions: [5],
+  async run({ queue }) {
+    await queue.upsertJobScheduler("a", { ...YEARLY, utc: true })
+    return (await nextRunOf(queue)).getUTCHours()
+  },
+  expected: 3,
+}, {
+  title: "a pattern can have steps of seconds",
+  async run({ queue }) {
+    await queue.upsertJobScheduler("a", { pattern: "*/20 * * * * *" })
+    const { next, pattern } = await queue.getJobScheduler("a")
+    return [next % 20_000, next <= Date.now() + 20_000, pattern]
+  },
+  expected: [0, true, "*/20 * * * * *"],
+}, ...[[HOUR, "delayed"], [-1, "failed"]].map(([lastDelay, state]) => ({
+  title: `a backoff strategy returns 0, and then ${lastDelay}`,
+  async run({ queue, work }) {
+    const calls = []
+    const worker = work(fail, { settings: { backoffStrategy: async (attemptsMade, type, error, job) => {
+      calls.push([attemptsMade, type, error, job.data, job.failedReason].join())
+      return attemptsMade < 2 ? 0 : lastDelay
+    } } })
+    const [[job, error]] = await Promise.all([event(worker, "failed", 3), ...[1, 5].map((attempts) => queue.add("a", attempts, { attempts, backoff: { type: "own" } }))])
+    return [calls, String(error), await job.getState(), (await queue.getJob(job.id)).failedReason]
+  },
+  expected: [["1,own,TypeError: busy,5,busy", "2,own,TypeError: busy,5,busy"], "TypeError: busy", state, "busy"],
+})), {
+  title: "changeDelay() moves a job, which keeps its id, data and options",
+  settings: { priorities: true },
+  defaults: KEEP_COMPLETED,
+  async run({ queue, work }) {
+    const job = await queue.add("a", 1, { jobId: "zoë", delay: HOUR, attempts: 3, priority: 2 })
+    await job.changeDelay(2 * HOUR)
+    await queue.add("a", 2, { jobId: "zoë" })
+    const found = await queue.getJob("zoë")
+    const delayed = [job.delay, found.delay, await job.getState(), await queue.count()]
+    await found.changeDelay(0)
+    const [ran] = await event(work(async () => {}), "completed")
+    await assert.rejects(job.changeDelay(HOUR), /delayed/)
+    return [delayed, ran.id, ran.data, pick(ran.opts, "delay attempts priority"), await found.getState(), await queue.count()]
+  },
+  expected: [[2 * HOUR, 2 * HOUR, "delayed", 1], "zoë", 1, { delay: HOUR, attempts: 3, priority: 2 }, "completed", 0],
+}, {
   difference: "connection",
   async run({ queue, open }) {
     await queue.add("a")
@@ -258,6 +360,15 @@ const SCENARIOS = [{
   difference: "add()",
   run: async ({ queue }) => (await queue.add("a")).id.length,
   expected: 1, here: 36,
+}, {
+  difference: "add()",
+  title: "add() after close()",
+  async run({ queue }) {
+    await queue.waitUntilReady()
+    await queue.close()
+    return queue.add("a").then(() => "added", () => "rejected")
+  },
+  expected: "rejected", here: "added",
 }, {
   difference: "jobId",
   async run(context) {
@@ -301,6 +412,26 @@ const SCENARIOS = [{
   run: (context) => runOne(context, "failed", { removeOnFail: 0 }).then(() => context.queue.getFailedCount()),
   expected: 0, here: 1,
 }, {
+  difference: "removeOnFail",
+  title: "a long failedReason",
+  async run(context) {
+    const { id, failedReason } = await runOne(context, "failed", {}, () => Promise.reject(new Error("x".repeat(2000))))
+    return [failedReason.length, (await context.queue.getJob(id)).failedReason.length]
+  },
+  expected: [2000, 2000], here: [2000, 990],
+}, {
+  difference: "removeOnComplete",
+  title: "large data and results",
+  defaults: KEEP_COMPLETED,
+  async run({ queue, work }) {
+    let errors = 0
+    const worker = work(async () => "x".repeat(1_100_000)).on("error", () => errors++)
+    const [{ id }] = await Promise.all([queue.add("a", "x".repeat(17_000)), event(worker, "completed")])
+    const { data, returnvalue } = await queue.getJob(id)
+    return [data?.length, returnvalue?.length, errors]
+  },
+  expected: [17_000, 1_100_000, 0], here: [undefined, undefined, 1],
+}, {
   difference: "limiter",
   async run({ queue, work }, expected) {
     await queue.addBulk(times(5, () => ({ name: "a" })))
@@ -314,6 +445,42 @@ const SCENARIOS = [{
   difference: "upsertJobScheduler()",
   run: ({ queue }) => queue.upsertJobScheduler("a", YEARLY).then(() => queue.getDelayedCount()),
   expected: 1, here: 0,
+}, {
+  difference: "upsertJobScheduler()",
+  title: "immediately, and a fraction of a second",
+  async run({ queue }) {
+    await queue.upsertJobScheduler("a", { ...YEARLY, immediately: true })
+    const isDue = await nextRunOf(queue) <= Date.now()
+    await queue.upsertJobScheduler("b", { every: 1100 })
+    return [isDue, (await queue.getJobScheduler("b")).every]
+  },
+  expected: [true, 1100], here: [false, 2000],
+}, {
+  difference: "repeat",
+  versions: [5],
+  async run({ queue }) {
+    await queue.add("a", 1, { repeat: { every: 1500, tz: "UTC" }, jobId: "one" })
+    return pick((await queue.getRepeatableJobs())[0], "key id every")
+  },
+  expected: { key: "eb404f0cf079657e43c4d7cb32840ad9", id: undefined, every: "1500" }, here: { key: "a:one::UTC:1500", id: "one", every: 1500 },
+}, {
+  difference: "changeDelay()",
+  async run(context) {
+    const jobs = [await runOne(context, "failed", { jobId: "one", attempts: 2, backoff: HOUR }), await context.queue.add("a", 1, { delay: HOUR })]
+    const found = await Promise.all(jobs.map(({ id }) => context.queue.getJob(id)))
+    return Promise.all(found.map((job) => job.changeDelay(HOUR).then(() => "changed", ({ name }) => name)))
+  },
+  expected: ["changed", "changed"], here: ["TypeError", "TypeError"],
+}, {
+  difference: "emit()",
+  async run({ queue, work }) {
+    const worker = work(async () => {})
+    const [emit, seen] = [worker.emit.bind(worker), []]
+    worker.emit = (name, ...args) => seen.push(name) && emit(name, ...args)
+    await Promise.all([event(worker, "completed"), queue.add("a")])
+    return seen.includes("completed")
+  },
+  expected: true, here: false,
 }, {
   difference: "getJobs()",
   async run(context) {
@@ -351,10 +518,13 @@ const SCENARIOS = [{
 }]
 
 describe("scenarios", { concurrency: 10 }, () => {
-  for (const { difference, title = difference, settings, run, expected, here = expected } of SCENARIOS) {
+  for (const { difference, title = difference, versions = [5, 6], settings, defaults, run, expected, here = expected } of SCENARIOS) {
     const label = settings ? `${title}, with ${Object.keys(settings)}` : title
-    it(`BullMQ: ${label}`, async (test) => assert.deepEqual(await run(setUp(test, settings, original), expected), expected))
-    it(`module: ${label}`, async (test) => assert.deepEqual(await run(setUp(test, settings, ours), here), here))
+    for (const version of versions) {
+      const library = require(REFERENCES[version])
+      it(`BullMQ ${version}: ${label}`, async (test) => assert.deepEqual(await run(setUp(test, settings, { library }), expected), expected))
+    }
+    it(`module: ${label}`, async (test) => assert.deepEqual(await run(setUp(test, settings, { defaults }), here), here))
   }
 })
 

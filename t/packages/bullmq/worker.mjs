@@ -5,8 +5,8 @@ import { execFile } from "node:child_process"
 import { describe, it } from "node:test"
 import { setTimeout as sleep } from "node:timers/promises"
 import { promisify } from "node:util"
-import { require, times, until } from "../node/helpers.mjs"
-import { BULLMQ, connect, event, fail, gate, logged, proxied, setUp } from "./helpers.mjs"
+import { loadCopy, require, times, until } from "../node/helpers.mjs"
+import { BULLMQ, HOUR, connect, event, fail, gate, logged, proxied, runOne, setUp, warnings } from "./helpers.mjs"
 
 const OUTCOMES = Object.entries({ completed: async () => {}, failed: fail })
 const REPORT = /receipts\/(ack|dead-letter)/
@@ -201,6 +201,36 @@ describe("concurrently", { concurrency: true }, () => {
     assert.equal(await queue.getDelayedCount(), 1)
   })
 
+  for (const [title, backoffStrategy, seconds, events] of [
+    ["returns 1 ms", () => 1, 1, "active,failed"],
+    ["returns a week", () => 168 * HOUR, 43_200, "active,failed"],
+    ["throws", () => { throw new Error("broken") }, 10, "active,error,failed"],
+    ["rejects", () => Promise.reject(new Error("broken")), 10, "active,error,failed"],
+    ["is missing", undefined, 10, "active,failed"],
+  ]) {
+    it(`a job is retried after about ${seconds} seconds if its backoff strategy ${title}`, async (test) => {
+      const { name, queue, work } = setUp(test)
+      let report
+      const worker = await proxied(() => work(() => fail(worker.close()), { settings: { backoffStrategy } }), /visibility$/, ({ body }, forward) => {
+        report = JSON.parse(body).entries[0]
+        return forward()
+      })
+      const seen = record(worker)
+      await Promise.all([event(worker, "failed"), queue.add("a", 1, { attempts: 2, backoff: { type: "own" }, removeOnFail: true })])
+      assert.ok(Math.abs(report.visibilityTimeoutSeconds - seconds) <= seconds / 5, JSON.stringify(report))
+      assert.deepEqual([report.reason, seen.join(), await queue.count()], ["a: TypeError: busy", events, 1])
+      assert.equal(warnings(new RegExp(`${name}: the worker lacks settings.backoffStrategy`)), backoffStrategy ? 0 : 1)
+    })
+  }
+
+  it("an overridden emit() has one warning", async (test) => {
+    const { work } = setUp(test)
+    await work(() => {}).close()
+    assert.equal(warnings(/overridden emit/), 0)
+    await Object.assign(work(() => {}), { emit() {} }).close()
+    assert.equal(warnings(/overridden emit/), 1)
+  })
+
   it("a limiter keeps its rate", async (test) => {
     for (const [limiter, rate] of [[{ max: 6, duration: 60_000 }, 0.1], [{ max: 3, duration: 1500 }, 2], [{ max: 1, duration: 250 }, 4]]) {
       const { queue, work, stored } = setUp(test)
@@ -222,4 +252,15 @@ describe("concurrently", { concurrency: true }, () => {
     await until(async () => (await queue.getJob(id)).progress === 40)
     await Promise.all([stored.cancel(id), aborted])
   })
+})
+
+it("progress that is not a percentage has one warning, and reaches the listeners unchanged", async (test) => {
+  for (const [values, expected] of [[[0, 0.4, 100], 0], [[1500, 1500], 1], [[-1], 1], [[NaN], 1], [["5"], 1], [[{ progress: 40 }], 1]]) {
+    loadCopy()
+    const { queue, work } = setUp(test, undefined, { library: require("ngx-queues/bullmq") })
+    const [earlier, seen] = [warnings(/from 0 to 100/), []]
+    const listen = (processor) => work(processor).on("progress", (job, value) => seen.push(value))
+    await runOne({ queue, work: listen }, "completed", {}, (job) => Promise.all(values.map((value) => job.updateProgress(value))))
+    assert.deepEqual([seen, warnings(/from 0 to 100/) - earlier], [values, expected])
+  }
 })

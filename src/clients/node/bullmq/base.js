@@ -29,6 +29,6 @@ class Base extends EventEmitter {
   }
 }
 
-rejectMembers(Base.prototype, { async: "rateLimit trace", sync: "getBackend toKey", getters: "backend client jobScheduler keys" })
+rejectMembers(Base.prototype, { async: "rateLimit trace", sync: "getBackend toKey", getters: "backend client databaseType jobScheduler keys redisVersion repeat scripts" })
 
 module.exports = { Base }

@@ -41,6 +41,7 @@ class Job {
     this.delay = !type || type === "delayed" ? delayOf(message, this.opts.delay ?? 0) : 0
     this.priority = this.opts.priority ?? 0
     this.deduplicationId = this.opts.deduplication?.id
+    this.debounceId = this.deduplicationId
     this.repeatJobKey = attributes["bullmq.scheduler"] ?? attributes["ezgh.schedule"]
     this.progress = message.progress ?? 0
     this.returnvalue = parseJson(message.reply?.body) ?? null
@@ -124,7 +125,7 @@ for (const state of ["Active", "Completed", "Delayed", "Failed", "Waiting"]) {
   defineMethod(Job.prototype, `is${state}`, async function () { return await this.getState() === state.toLowerCase() })
 }
 
-rejectMembers(Job, { async: "addJobLog create createBulk", sync: "fromJSON optsFromJSON" })
+rejectMembers(Job, { async: "addJobLog create createBulk", sync: "fromJSON optsAsJSON optsFromJSON" })
 rejectMembers(Job.prototype, {
   async: `addJob changePriority clearLogs extendLock getChildrenValues getDependencies getDependenciesCount getFailedChildrenValues
     getIgnoredChildrenFailures isWaitingChildren moveToCompleted moveToDelayed moveToFailed moveToWait moveToWaitingChildren promote

@@ -89,6 +89,11 @@ class Queue extends Base {
     return (await this.#store.request("GET")).state === "paused"
   }
 
+  /** None can be set. Bull Board 6 shows no queue if this throws. */
+  async getGlobalConcurrency() {
+    return null
+  }
+
   /** @param {string[]} types */
   async getJobCounts(...types) {
     await this.#store.earlierCalls()
@@ -240,7 +245,7 @@ for (const name of ["Active", "Completed", "Delayed", "Failed", "Prioritized", "
 }
 
 rejectMembers(Queue.prototype, {
-  async: `addJobLog exportPrometheusMetrics getCountsPerPriority getDebounceJobId getDeduplicationJobId getDependencies getGlobalConcurrency
+  async: `addJobLog exportPrometheusMetrics getCountsPerPriority getDebounceJobId getDeduplicationJobId getDependencies
     getGlobalRateLimit getJobLogs getJobSchedulersCount getMeta getMetrics getQueueEvents getRanges getRateLimitTtl getVersion getWorkers getWorkersCount
     isMaxed obliterate promoteJobs recordJobCountsMetric removeDebounceKey removeDeduplicationKey removeDeprecatedPriorityKey removeGlobalConcurrency
     removeGlobalRateLimit removeOrphanedJobs removeRateLimitKey retryJobs setGlobalConcurrency setGlobalRateLimit trimEvents updateJobProgress`,
