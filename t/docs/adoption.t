@@ -6,11 +6,13 @@
 use strict;
 use warnings;
 
+use Digest::SHA 'sha256_hex';
 use JSON::PP 'decode_json';
 use Test::More;
 use Time::Piece ();
 
 use NgxQueues::Docs 'block';
+use NgxQueues::NodeTest 'node_test_ok';
 use NgxQueues::Process qw/spawn reap free_port slurp spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
@@ -204,7 +206,12 @@ npm install --install-links "\$package"
 END
 
     ok(!-l "$dir/shop/node_modules/ngx-queues", 'the application does not need the checkout');
-    is(sh('the application runs and exits', <<'END'), "ran check\n", 'without a warning');
+
+    # With forceDisconnectOnShutdown, NestJS asks for the Redis client, and does without it.
+
+    my $output = qr/\A.* BullMQ's getBackend\(\).*\nran check\n\z/;
+
+    like(sh('the application runs and exits', <<'END'), $output, 'without another warning');
 sed -i 's|^// module|module|' shop/bullmq-switch/index.js
 node shop/nest.mjs
 END
@@ -231,6 +238,16 @@ END
 };
 
 $_->finish for $aws, $server;
+
+subtest 'what bullmq-move.mjs leaves behind' => sub {
+    my $broker = NgxQueues::Server->new(workers => 2, log_level => 'warn', keys =>
+        [sha256_hex('key-to-move') . ' move queues.get,queues.messages.send *']);
+
+    local $ENV{REDIS_URL} = 'redis://' . $redis->address;
+
+    node_test_ok($broker, '../docs/bullmq_move');
+    $broker->finish;
+};
 
 subtest 'testing.md' => sub {
     my %ports = map { $_ => free_port() } 18_080, 19_324, 18_085;

@@ -25,7 +25,6 @@ my %permissions = (
     remove   => 'queues.get,queues.messages.peek,queues.messages.delete',
     retry    => 'queues.get,queues.messages.peek,queues.redrive',
     delay    => 'queues.messages.peek,queues.messages.send,queues.messages.delete',
-    move     => 'queues.get,queues.messages.send',
     pause    => 'queues.pause',
     schedule => 'queues.get,queues.update,queues.messages.send,queues.messages.receive',
 );

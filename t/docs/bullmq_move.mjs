@@ -1,16 +1,16 @@
-// docs/examples/bullmq-move.mjs, in an application that has the switch over BullMQ 5 or 6.
+// docs/examples/bullmq-move.mjs, in an application that has the switch over BullMQ 5 or 6. adoption.t runs this file.
 
 import assert from "node:assert/strict"
 import { exec } from "node:child_process"
 import { cpSync, symlinkSync } from "node:fs"
 import { dirname } from "node:path"
 import { describe, it } from "node:test"
-import { PACKAGE, require } from "../node/helpers.mjs"
-import { HOUR, KEEP_COMPLETED, REFERENCES, dataOf, pick, runOne, setUp } from "./helpers.mjs"
+import { PACKAGE, require } from "../packages/node/helpers.mjs"
+import { HOUR, KEEP_COMPLETED, REFERENCES, dataOf, pick, runOne, setUp } from "../packages/bullmq/helpers.mjs"
 
 const YEARLY = { pattern: "0 0 3 29 2 *" }
 
-const example = (name) => new URL(`../../../docs/examples/${name}`, import.meta.url)
+const example = (name) => new URL(`../../docs/examples/${name}`, import.meta.url)
 const redisOf = (queue) => queue.client ?? queue.backend.client
 
 /** Leaves the next job active, as a worker does that ends without close(). */
