@@ -27,6 +27,7 @@ my %LOADS = (
     listener   => { title => 'With a `completed` listener', listener => 1 },
     steadylistener => { title => 'With a `completed` listener, 100 per second', listener => 1,
                         rate => 100 },
+    nodefaults => { title => 'Without keeping completed jobs', withoutDefaults => 1 },
 );
 
 # The targets are for the ratio of all CPU, and for the requests per job.
@@ -43,8 +44,8 @@ my %NODE = (
 my %ADAPTER = (
     title => 'module `ngx-queues/bullmq`', setup => 'adapter-1', peer => 'BullMQ',
     version => \&JobSetup::bullmq_version,
-    loads => [qw/single listener steadylistener/],
-    all => { single => 1, listener => 1 },
+    loads => [qw/single listener steadylistener nodefaults/],
+    all => { single => 1, listener => 1, nodefaults => 1 },
 );
 my %PYTHON = (
     title => 'Python package', setup => 'python-1', peer => 'Celery',

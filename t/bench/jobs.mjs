@@ -20,8 +20,8 @@ import * as ngxQueues from "../../src/clients/node/index.js"
  */
 
 const queueName = process.argv[2]
-const { client, packages, socket, bytes, producers, consumers, batch, batchSize, delay, backoff, failOnce, uneven, results, listener, idleQueues } =
-  JSON.parse(process.argv[3])
+const { client, packages, socket, bytes, producers, consumers, batch, batchSize, delay, backoff, failOnce, uneven, results, listener, idleQueues,
+  withoutDefaults } = JSON.parse(process.argv[3])
 const { QUEUES_URL, QUEUES_KEY } = process.env
 const QUEUE = `/v1/organizations/o/projects/p/queues/${queueName}`
 
@@ -159,7 +159,14 @@ const clients = {
 
   bullmq: () => bullmqApplication(createRequire(`${packages}/`)("bullmq")),
 
-  adapter: () => bullmqApplication(createRequire(new URL("../../src/clients/node/", import.meta.url))("ngx-queues/bullmq")),
+  adapter() {
+    const library = createRequire(new URL("../../src/clients/node/", import.meta.url))("ngx-queues/bullmq")
+
+    // As in docs/examples/bullmq-switch/index.js
+    if (!withoutDefaults) library.settings["*"] = { finishedRetentionSeconds: 86400, finishedBodies: true }
+
+    return bullmqApplication(library)
+  },
 }
 
 const send = clients[client]()

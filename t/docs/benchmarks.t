@@ -56,4 +56,9 @@ is_deeply([$page =~ /\d\.\d\d/g], [
     $adapter =~ /^\| [^|]+ \| (\d\S+)/mg,
 ], "the summary of the packages' results");
 
+my ($defaults) = slurp("$top/docs/examples/bullmq-switch/index.js") =~ /(settings\["\*"\] = .*)/
+    or die "the switch has no defaults\n";
+
+like(slurp("$top/t/bench/jobs.mjs"), qr/\Q$defaults/, "the module's rows have the switch's defaults");
+
 done_testing;
