@@ -238,6 +238,10 @@ function Facts.read(plan, queue, subscription)
     function queue.lacks_handler(age) return ask(Retries.lack_handler, plan, age) end
     function queue.has_workers() return call('EXISTS', Keys.workers(plan.root, plan.q)) == 1 end
 
+    function queue.runs_only_first_attempts()
+        return queue.in_flight == 0 or ask(Retries.are_first_attempts, plan, queue.in_flight)
+    end
+
     function queue.failing_schedule(times)
         return ask(Retries.failing_schedule, plan, times, queue.may_run_retry)
     end

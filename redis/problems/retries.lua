@@ -6,7 +6,7 @@ local Reason, TokenField = require('queue.reason'), require('queue.token_field')
 local Audit, Waits = require('retries.audit'), require('retries.waits')
 local Fifo, Key = require('fifo.fifo'), require('queue.key')
 local LastRun = require('schedules.last_run')
-local try, match = redis.pcall, string.match
+local call, try, match = redis.call, redis.pcall, string.match
 
 local SAMPLE = 20
 local MAX_PAGES = 5             -- of that size, to get past postponed jobs
@@ -69,8 +69,8 @@ end
 
 -- How many of the jobs whose deadlines come next are running after so many failures.
 function Retries.count_running(queue, times)
-    local members = try('ZRANGE', queue[Key.deadlines], '(' .. Lib.text(Context.now()), '+inf',
-                        'BYSCORE', 'LIMIT', '0', SAMPLE)
+    local members = call('ZRANGE', queue[Key.deadlines], '(' .. Lib.text(Context.now()), '+inf',
+                         'BYSCORE', 'LIMIT', '0', SAMPLE)
     local ids, count = queue.fifo and {} or members, 0
 
     for _, name in ipairs(queue.fifo and members or {}) do
@@ -85,6 +85,12 @@ function Retries.count_running(queue, times)
     end
 
     return count
+end
+
+
+-- Whether the sample shows that none of the queue's running jobs has failed before.
+function Retries.are_first_attempts(queue, running_count)
+    return running_count <= SAMPLE and Retries.count_running(queue, 1) == 0
 end
 
 

@@ -103,8 +103,10 @@ end
 local function has_recovered(queue)
     local attempts = queue.attempts
 
-    return queue.backlog == 0 and attempts.dead_lettered == 0 and attempts.total > attempts.failed
-           and not queue.has_just_failed and queue.failing_minutes(RECURRING) <= BURST_MINUTES
+    return queue.visible + queue.retrying == 0 and attempts.dead_lettered == 0
+           and attempts.total > attempts.failed and not queue.has_just_failed
+           and queue.failing_minutes(RECURRING) <= BURST_MINUTES
+           and queue.runs_only_first_attempts()
 end
 
 

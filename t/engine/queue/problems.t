@@ -418,6 +418,40 @@ scenario 'a burst of failures whose jobs then succeed' => sub {
     is(codes(), 'jobs_failing', 'in three, as with a broken host');
 };
 
+scenario 'a burst while other jobs run' => sub {
+    add(20);
+    receive() for 1 .. 20;
+    burst();
+    minutes(1);
+    is(codes(), '', 'ends if they are in their first attempt');
+    add(1);
+    receive();
+    is(codes(), 'jobs_failing', 'but not if the sample misses one');
+};
+
+scenario 'a burst that leaves a retry' => sub {
+    burst();
+    fail_jobs(1, 90);
+    minutes(1);
+    is(codes(), 'jobs_failing', 'while it waits');
+    minutes(1);
+
+    my $id = receive();
+
+    is(codes(), 'jobs_failing', 'and while it runs');
+    ack($queue, 1, $id, token());
+    is(codes(), '', 'until it succeeds');
+};
+
+scenario 'a burst, and a damaged record of a running job' => sub {
+    add(1);
+    receive();
+    burst();
+    minutes(1);
+    $r->call(SET => $_, 'junk') for @{ $r->call(KEYS => "*:d:$queue:*") };
+    is(codes(), 'jobs_failing', 'the problem stays');
+}, 'standard';
+
 scenario 'a burst every five minutes' => sub {
     for my $expected ('', '', 'jobs_failing') {
         burst();
