@@ -23,6 +23,13 @@ my (%queues, %series, @long_job, %has_handler);
 
 sub queue { return $queues{ $_[0] } //= NgxQueues::Queue->new($server, name => @_) }
 
+sub postpone {
+    my ($job, $seconds, @fields) = @_;
+
+    return $server->client->post('/v1/receipts/visibility', { entries => [ {
+        receiptHandle => $job->{receiptHandle}, attempted => \0, visibilityTimeoutSeconds => $seconds, @fields } ] });
+}
+
 # Works like a package. A job's body says what its handler does. The default delays are
 # shortened to end in the middle of a minute, so that they do not race the next round.
 
@@ -33,9 +40,9 @@ sub work {
         my ($body, $attempt) = @$job{qw/body receiveCount/};
 
         if ($body eq 'new' && !$has_handler{ $queue->name }) {
-            $server->client->post('/v1/receipts/visibility', { entries => [ {
-                receiptHandle => $job->{receiptHandle}, attempted => \0, visibilityTimeoutSeconds => 30,
-                reason => 'new: Error: this worker has no handler for "new"' } ] });
+            postpone($job, 30, reason => 'new: Error: this worker has no handler for "new"');
+        } elsif ($body eq 'postpone') {
+            postpone($job, 90);
         } elsif ($body eq 'bad' || $body eq 'once' && $attempt == 1) {
             $queue->fail($body eq 'once' ? 0 : (10, 30, 270, 1770)[ $attempt - 1 ] // 7200, 'no', $job);
         } else {
@@ -61,6 +68,12 @@ $server->client->delete(queue('reports')->path);
 
 queue($_)->send('new') for qw/renamed rollout/;
 queue('backup')->send('x');
+queue($_)->send('x') for qw/hung redeployed burst/;
+
+my %running = map { $_ => queue($_)->receive(visibilityTimeoutSeconds => 7200) } qw/hung redeployed burst/;
+
+queue('scheduled')->send(map { +{ body => 'x', delaySeconds => $_ } } 3630, 86_400);
+queue('postponed')->send('postpone');
 queue('burst')->send(('once') x 6);
 work(queue('burst'));
 
@@ -75,6 +88,15 @@ for my $minute (1 .. $MINUTES) {
     @long_job = queue('healthy')->receive(visibilityTimeoutSeconds => 7200) if $minute == 5;
     queue('healthy')->ack(@long_job) if $minute == 70;
 
+    queue('hung')->send('x');
+    queue('scheduled')->receive(visibilityTimeoutSeconds => 7200);
+    queue($_)->ack($running{$_}) for $minute == 15 ? 'burst' : $minute == 76 ? qw/hung redeployed/ : ();
+
+    if ($minute % 5 == 0 && $minute < 76) {
+        postpone($running{redeployed}, 0);
+        ($running{redeployed}) = queue('redeployed')->receive(visibilityTimeoutSeconds => 7200);
+    }
+
     %has_handler = (rollout => $minute > 8, renamed => $minute > 60);
 
     if ($minute == 61) {
@@ -84,7 +106,7 @@ for my $minute (1 .. $MINUTES) {
 
     my $is_deploying = $minute >= 30 && $minute <= 32;
 
-    work(queue($_)) for qw/emails address mailing backup burst renamed rollout/, $is_deploying ? () : 'healthy';
+    work(queue($_)) for qw/emails address mailing backup burst renamed rollout hung postponed/, $is_deploying ? () : 'healthy';
     wait_for { queue('reporting')->counts eq '0 0 0' && $reporting->status->{health} eq 'healthy' } if $minute <= 20;
     $server->client->delete($reporting->{at}) if $minute == 20;
     wait_for { queue('blocked')->get->{json}{problems}[0] } if $minute == 63;
@@ -103,6 +125,7 @@ my @expected = (
          'address retries_failing', 'backup jobs_failing', 'backup retries_failing',
          'renamed no_handler', 'keyed old_backlog',
          'customer full', 'customer subscription_paused', 'customer old_backlog', 'customer deliveries_failing'),
+    (map { qq({queue="$_", severity="warning"}) } qw/hung redeployed blocked/),    # QueuesJobUnfinished
     '{reason="queue_full", severity="warning"}',
 );
 my $dir = temp_dir();
@@ -123,6 +146,8 @@ spurt("$dir/test.json", JSON::PP->new->pretty->encode({
             exp_samples => [ map { +{ labels => qq({queue="$_"}), value => 1 } } qw/backup renamed/ ],
         }, {
             expr => 'ALERTS{queue=~"backup|renamed"}', eval_time => '67m', exp_samples => [],
+        }, {
+            expr => 'ALERTS{queue=~"hung|redeployed"}', eval_time => '78m', exp_samples => [],
         } ],
     } ],
 }));

@@ -11,6 +11,7 @@ groups:
     rules:
       # An error is minor only if it has been so for all of the last 5 minutes.
       # For one failing job, the alert lasts until QueuesNeedsAttention takes over.
+      # The last clause keeps a firing alert until that job's fourth attempt.
       - alert: QueuesFailing
         expr: >
           max by (organization, project, queue, gate, code) (
@@ -19,7 +20,10 @@ groups:
           or ignoring (minor) max by (organization, project, queue, code, minor) (
             max_over_time(queues_problem{severity="error", minor="true"}[1m])
             or max_over_time(queues_problem{code="jobs_failing", minor="true"}[12m])
-            and on (organization, project, queue) max_over_time(queues_problem{code="retries_failing"}[1m]))
+            and on (organization, project, queue) max_over_time(queues_problem{code="retries_failing"}[1m])
+            or max_over_time(queues_problem{code="jobs_failing", minor="true"}[4m])
+            and on (organization, project, queue) max_over_time(queues_queue_retrying_messages[1m]) > 0
+            and on (organization, project, queue, code, minor) ALERTS{alertname="QueuesFailing", alertstate="firing"})
         for: 3m
         labels:
           # A failing endpoint can be a customer's, and its messages wait.
@@ -90,6 +94,29 @@ groups:
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }}: messages were dropped after too many deliveries"
           description: "A subscription needs a dead-letter topic that has a subscription. See docs/compatible/pubsub-differences.md#counts."
+
+  # Only you know how long a job may take, so the server reports no problem for this.
+  - name: queues-jobs
+    rules:
+      # If no message is visible or retrying, the oldest one is running. Its age counts
+      # from the send, so raise 3600 above your longest job plus its longest wait.
+      #
+      # The rule misses a hung job while other jobs always wait, or retry for over 20%
+      # of the time. It also fires if a consumer hides a message for that long, or
+      # retries it by its visibility timeout alone, as SQS consumers do.
+      - alert: QueuesJobUnfinished
+        expr: >
+          max by (organization, project, queue) (
+            max_over_time(queues_queue_oldest_message_age_seconds[1m])) > 3600
+          and on (organization, project, queue) min_over_time(queues_queue_messages{state="visible"}[5m]) == 0
+          and max by (organization, project, queue) (
+            quantile_over_time(0.8, queues_queue_retrying_messages[30m])) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: a job from {{ $value | humanizeDuration }} ago is unfinished"
+          description: "Find it with 'queuectl peek QUEUE --state running'. If it hangs, give its handler a timeout, and restart its worker. If deployments keep restarting it, raise the worker's shutdown time and the supervisor's grace period. See docs/jobs/packages.md#deploy-workers."
 
   - name: queues-archives
     rules:

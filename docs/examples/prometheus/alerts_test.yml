@@ -752,3 +752,73 @@ tests:
               description: "If the provider sent them, check the secret file and the clock. Some providers do not retry. See docs/webhooks/providers.md#401-responses-to-webhooks."
       - alertname: QueuesSignaturesRejected
         eval_time: 15m
+
+  - name: a job hangs, and other old jobs wait or retry
+    interval: 1m
+    input_series:
+      - series: queues_queue_oldest_message_age_seconds{organization="o", project="p", queue="hung"}
+        values: 0+60x80 stale
+      - series: queues_queue_messages{organization="o", project="p", queue="hung", state="visible"}
+        values: 0x71 3 3 0x16
+      - series: queues_queue_retrying_messages{organization="o", project="p", queue="hung"}
+        values: 0x70 1 1 0x17
+      - series: queues_queue_oldest_message_age_seconds{organization="o", project="p", queue="backlog"}
+        values: 0+60x90
+      - series: queues_queue_messages{organization="o", project="p", queue="backlog", state="visible"}
+        values: 100-1x90
+      - series: queues_queue_retrying_messages{organization="o", project="p", queue="backlog"}
+        values: 0x90
+      - series: queues_queue_oldest_message_age_seconds{organization="o", project="p", queue="late-retry"}
+        values: 0+60x85 stale
+      - series: queues_queue_messages{organization="o", project="p", queue="late-retry", state="visible"}
+        values: 0x90
+      - series: queues_queue_retrying_messages{organization="o", project="p", queue="late-retry"}
+        values: 1x70 0x19
+      - series: queues_queue_oldest_message_age_seconds{organization="o", project="p", queue="postponed"}
+        values: 7200+60x19 stale
+      - series: queues_queue_messages{organization="o", project="p", queue="postponed", state="visible"}
+        values: 0x19
+      - series: queues_queue_retrying_messages{organization="o", project="p", queue="postponed"}
+        values: 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0
+    alert_rule_test:
+      - alertname: QueuesJobUnfinished
+        eval_time: 70m
+      - alertname: QueuesJobUnfinished
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: { severity: warning, organization: o, project: p, queue: hung }
+            exp_annotations:
+              summary: "o/p hung: a job from 1h 15m 0s ago is unfinished"
+              description: "Find it with 'queuectl peek QUEUE --state running'. If it hangs, give its handler a timeout, and restart its worker. If deployments keep restarting it, raise the worker's shutdown time and the supervisor's grace period. See docs/jobs/packages.md#deploy-workers."
+      - alertname: QueuesJobUnfinished
+        eval_time: 82m
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing", queue!="hung"}[2h])
+        eval_time: 90m
+
+  - name: one job waits for its fourth attempt
+    interval: 1m
+    input_series:
+      - series: queues_problem{organization="o", project="p", queue="failing", code="jobs_failing", severity="error", minor="true"}
+        values: _ 1x4 stale
+      - series: queues_queue_retrying_messages{organization="o", project="p", queue="failing"}
+        values: 1x20
+      - series: queues_problem{organization="o", project="p", queue="fixed", code="jobs_failing", severity="error", minor="true"}
+        values: _ 1x4 stale
+      - series: queues_queue_retrying_messages{organization="o", project="p", queue="fixed"}
+        values: 1x6 0x13
+      # Another job succeeds before the alert fires.
+      - series: queues_problem{organization="o", project="p", queue="brief", code="jobs_failing", severity="error", minor="true"}
+        values: _ 1 1 stale
+      - series: queues_queue_retrying_messages{organization="o", project="p", queue="brief"}
+        values: 1x20
+    promql_expr_test:
+      - expr: count by (queue, severity) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - labels: '{queue="failing", severity="warning"}'
+            value: 1
+      - expr: ALERTS
+        eval_time: 10m
+      - expr: count_over_time(ALERTS{alertstate="firing", queue="brief"}[20m])
+        eval_time: 20m
