@@ -59,11 +59,17 @@ const isDeadLetter = (message) => Boolean(message.attributes?.[REASON_ATTRIBUTE]
 /** @param {Message} message */
 const reasonOf = (message) => message.lastFailure || message.attributes?.[REASON_ATTRIBUTE] || ""
 
+const POSTPONED = "Postponed, or released without a reason"
+
+/** @param {Message} message */
+const waitsWithoutReason = (message) => Boolean(message.nextAttemptAt) && !reasonOf(message) && !isDeadLetter(message)
+
 /**
  * @param {Message} message
  * @returns {string} empty unless it has a reason, waits for a retry or is a dead letter
  */
-const reasonGroup = (message) => reasonKey(reasonOf(message)) || (message.nextAttemptAt || isDeadLetter(message) ? "(no reason)" : "")
+const reasonGroup = (message) => waitsWithoutReason(message) ? `(${POSTPONED.toLowerCase()})`
+  : reasonKey(reasonOf(message)) || (message.nextAttemptAt || isDeadLetter(message) ? "(no reason)" : "")
 
 /**
  * Binary bodies often contain text, such as an order number.

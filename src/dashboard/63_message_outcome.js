@@ -1,5 +1,5 @@
 
-// A running job's progress, and a finished job's record.
+// A running job's time and progress, and a finished job's record.
 
 /** @type {Record<string, [string, string]>} a label and a tone, by the record's state */
 const OUTCOMES = { acknowledged: ["Acknowledged", "ok"], deadLettered: ["Dead-lettered", "bad"], deleted: ["Deleted", ""] }
@@ -10,6 +10,16 @@ const outcomeBadge = ({ state = "" }) => badge(...OUTCOMES[state] ?? [state, ""]
 /** @param {Message} message */
 const progressBar = ({ progress }) => progress !== undefined
   && h("span", { class: "progress number" }, h("progress", { "aria-label": "Job progress", max: 100, value: progress }), `${progress}%`)
+
+/** @param {Message} message */
+function runningTime({ firstReceivedAt, receiveCount }) {
+  if (!firstReceivedAt) return "Running"
+  // The browser's clock can be behind Redis's.
+  const seconds = Math.max(0, (Date.now() - Date.parse(firstReceivedAt)) / 1000)
+  const time = duration(seconds < 60 ? seconds : seconds - seconds % 60)
+  // A retry's time includes the earlier attempts and their delays.
+  return receiveCount > 1 ? `First started ${time} ago` : `Running for ${time}`
+}
 
 /**
  * Keeps a row's result current while its job runs and the row is on the screen.

@@ -23,7 +23,7 @@ function lastResult(message, state) {
   const { deliverAt, receiveCount } = message
   const reason = reasonOf(message)
   if (message.bodyLost) return badge("Body lost", "bad")
-  if (state === "running") return progressBar(message) || badge("Running", "ok")
+  if (state === "running") return h("span", { class: "running" }, badge(runningTime(message), "ok"), progressBar(message))
   if (state === "finished") return [outcomeBadge(message), " ", oneLine(message.lastFailure ?? "")]
   if (reason) {
     const { kind, text } = splitReason(reason)
@@ -32,6 +32,7 @@ function lastResult(message, state) {
   }
   if (state === "delayed" && deliverAt) return h("span", { class: "muted" }, "Due ", moment(deliverAt))
   if (sourceOf(message)) return badge("Failed", "bad")
+  if (waitsWithoutReason(message)) return h("span", { class: "muted postponed" }, POSTPONED)
   return h("span", { class: "muted" }, receiveCount ? `${plural(receiveCount, "attempt")}, no reason recorded` : "Waiting")
 }
 

@@ -8,6 +8,7 @@
  * @property {boolean} [bodyLost]
  * @property {string} [state] only in a get by id, and in a record
  * @property {string} sentAt
+ * @property {string | null} [firstReceivedAt]
  * @property {number} receiveCount
  * @property {Record<string, string>} [attributes]
  * @property {string} [groupId]

@@ -7,6 +7,7 @@ use warnings;
 
 use Digest::SHA 'sha256_hex';
 use JSON::XS 'encode_json';
+use POSIX 'strftime';
 use Test::More;
 
 use NgxQueues::Api 'expect';
@@ -92,6 +93,46 @@ subtest 'schedules' => sub {
         { name => 'c', overdueSince => 'noon' }] }) });
     like($mock->ok(qw/queues get q/)->{out}, qr/ a: .*does not run.*\n.* b: .*doctor\n.* c: .*overdue since noon/,
          'schedules that do not run');
+};
+
+subtest 'the running time' => sub {
+    for my $case ([7, 1, 'running for 7h'], [3, 2, 'first started 3h\w* ago'], [-1, 1, 'running for 0s']) {
+        my ($hours, $receives, $expected) = @$case;
+
+        $endpoint->on('*', { body => encode_json({ nextPageToken => undef, messages => [{
+            body => 'x', sentAt => '2020-01-01T00:00:00Z', receiveCount => $receives,
+            firstReceivedAt => strftime('%FT%TZ', gmtime(time - 3600 * $hours - 60)) }] }) });
+        like($mock->ok({ env => { TZ => 'JST-9' } }, qw/peek q --state running/)->{out},
+             qr/^Activity +$expected/m, $expected);
+    }
+
+    my $queue = create('hung', '');
+
+    $queue->send('x');
+
+    my ($job) = $queue->receive;
+
+    like(out($_), qr/ running for \d\w+$/m, $_) for 'queues get hung', 'peek hung --state running';
+    unlike(out("peek hung --state running $_"), qr/running/, "not with $_") for qw/--json --raw/;
+    $queue->fail(0, 'down', $job);
+    unlike(out('queues get hung'), qr/running for|first started/, 'not between attempts');
+    $queue->receive;
+    like(out('queues get hung'), qr/ first started \w+ ago, worker: down$/m, 'a retry keeps its reason');
+};
+
+subtest 'a postponed job' => sub {
+    my $queue = create('postponed', '');
+    my $label = 'postponed, or released without a reason';
+
+    $queue->send('x');
+    $server->client->post('/v1/receipts/visibility', { entries => [{
+        receiptHandle => ($queue->receive)[0]{receiptHandle}, visibilityTimeoutSeconds => 3600, attempted => \0 }] });
+    $queue->send('new');
+
+    like(out($_), qr/  \(?$label\)?$/m, $_)
+        for 'queues get postponed', map { "$_ postponed --state retrying" } 'peek', 'messages reasons';
+    like(out('messages reasons postponed'), qr/the waiting jobs were $label/, 'among other jobs');
+    like(out('messages reasons postponed --json'), qr/"reason":""/, 'the JSON has no label');
 };
 
 subtest 'priorities' => sub {

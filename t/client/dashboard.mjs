@@ -20,7 +20,7 @@ import { readable } from "./dashboard/readable.mjs"
 import { reading } from "./dashboard/hostile.mjs"
 import { history } from "./dashboard/history.mjs"
 import { inbox } from "./dashboard/inbox.mjs"
-import { finished, jobOptions, projectSchedules } from "./dashboard/jobs.mjs"
+import { finished, jobOptions, projectSchedules, unfinished } from "./dashboard/jobs.mjs"
 import { keyboard } from "./dashboard/keyboard.mjs"
 import { late } from "./dashboard/late.mjs"
 import { logs, logsReadable } from "./dashboard/logs.mjs"
@@ -52,7 +52,7 @@ try {
   const all = Object.entries({ story, reading, keyboard, moves, rights, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, policyWarning, queueRate, sampling, sqs, deduplication, jobKeys, readable, triage, selection, binary, attention, vectors, bulk, workers, large, scheduled,
     twoCauses, waiting, allFailed, allStates, retriesOnOlderNode, queuePolicy, pause, fairGroups, schedules, replay, backlog, history,
     problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates, staleRefresh, outages, jobOptions, finished, projectSchedules,
-    packages, namedJobs, jobSummaries })
+    packages, namedJobs, jobSummaries, unfinished })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: Math.min(4, availableParallelism()) }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

@@ -123,6 +123,25 @@ queuectl_reasons_group(queuectl_matches_t *matches, queuectl_reason_t *groups)
 }
 
 
+static const char *
+queuectl_reasons_label(const queuectl_reason_t *group)
+{
+    if (group->key[0]) {
+        return group->key;
+    }
+
+    if (group->waiting == 0 || group->first_dead_letter) {
+        return "(no reason)";
+    }
+
+    /* without --state, the group also has the jobs that never failed */
+
+    return group->waiting == group->count
+           ? "(" QUEUECTL_POSTPONED ")"
+           : "(no reason; the waiting jobs were " QUEUECTL_POSTPONED ")";
+}
+
+
 static void
 queuectl_reasons_print(queuectl_t *q, queuectl_reason_t *group,
     long long retention, queuectl_table_t *table)
@@ -133,7 +152,7 @@ queuectl_reasons_print(queuectl_t *q, queuectl_reason_t *group,
     struct tm       tm = { 0 };
     queuectl_buf_t  json = { 0 };
 
-    static const char  format[] = "%Y-%m-%dT%H:%M:%SZ";
+    static const char  format[] = QUEUECTL_TIME_FORMAT;
 
     queuectl_reason_id(group->key, id);
 
@@ -164,7 +183,7 @@ queuectl_reasons_print(queuectl_t *q, queuectl_reason_t *group,
             queuectl_table_add(table, expiry[0] ? expiry : "-");
         }
 
-        queuectl_table_add(table, group->key[0] ? group->key : "(no reason)");
+        queuectl_table_add(table, queuectl_reasons_label(group));
         return;
     }
 

@@ -147,21 +147,28 @@ queuectl_row_print(const char *id, const char *sent, const char *content,
 static void
 queuectl_message_result(queuectl_span_t message, queuectl_buf_t *result)
 {
-    long long  progress, receives = 0;
+    int              is_running;
+    long long        progress, receives = 0;
+    queuectl_span_t  reason = queuectl_message_reason(message);
 
     if (queuectl_json_member_number(message, "progress", &progress)) {
         queuectl_buf_print(result, "%lld%% done, ", progress);
     }
 
-    if (queuectl_json_text(queuectl_message_reason(message), result)) {
+    is_running = queuectl_message_running_time(message, result);
+
+    if (is_running && queuectl_json_is_string(reason)) {
+        queuectl_buf_text(result, ", ");
+    }
+
+    if (queuectl_json_text(reason, result) || is_running) {
         return;
     }
 
     (void) queuectl_json_member_number(message, "receiveCount", &receives);
 
     queuectl_buf_text(result,
-                      queuectl_json_member_is(message, "state", "inFlight")
-                      && !queuectl_message_is_waiting(message) ? "running"
+                      queuectl_message_is_waiting(message) ? QUEUECTL_POSTPONED
                       : receives ? "not acknowledged" : "-");
 }
 

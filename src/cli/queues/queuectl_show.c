@@ -7,6 +7,7 @@
 #include "queuectl_triage.h"
 
 #include <string.h>
+#include <time.h>
 
 
 static void queuectl_message_state(queuectl_t *q, queuectl_span_t message);
@@ -66,6 +67,41 @@ queuectl_message_in_state(queuectl_span_t message, const char *state,
     queuectl_buf_text(copy, "}");
 
     return queuectl_buf_span(copy);
+}
+
+
+int
+queuectl_message_running_time(queuectl_span_t message, queuectl_buf_t *text)
+{
+    long long       receives = 0;
+    struct tm       tm = { 0 };
+    queuectl_buf_t  started = { 0 };
+
+    if (!queuectl_json_member_is(message, "state", "inFlight")
+        || queuectl_message_is_waiting(message))
+    {
+        return 0;
+    }
+
+    if (queuectl_json_member_text(message, "firstReceivedAt", &started)
+        && strptime(started.data, QUEUECTL_TIME_FORMAT, &tm))
+    {
+        /* a retry's time includes the earlier attempts and their delays */
+
+        (void) queuectl_json_member_number(message, "receiveCount", &receives);
+
+        queuectl_buf_text(text, receives > 1 ? "first started "
+                                             : "running for ");
+        queuectl_buf_seconds(text, time(NULL) - timegm(&tm));
+        queuectl_buf_text(text, receives > 1 ? " ago" : "");
+
+    } else {
+        queuectl_buf_text(text, "running");
+    }
+
+    queuectl_buf_free(&started);
+
+    return 1;
 }
 
 
@@ -275,6 +311,18 @@ queuectl_message_state(queuectl_t *q, queuectl_span_t message)
         }
 
         queuectl_message_field(q, "State", queuectl_buf_span(&state));
+    }
+
+    queuectl_buf_clear(&state);
+
+    if (queuectl_message_running_time(message, &state)) {
+        queuectl_message_field(q, "Activity", queuectl_buf_span(&state));
+
+    } else if (queuectl_message_is_waiting(message)
+               && !queuectl_json_is_string(queuectl_message_reason(message)))
+    {
+        queuectl_message_field(q, "Activity",
+                               queuectl_span(QUEUECTL_POSTPONED));
     }
 
     if (queuectl_json_member_number(message, "progress", &progress)) {

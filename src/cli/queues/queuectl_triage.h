@@ -12,7 +12,12 @@
 #define QUEUECTL_TIME_SIZE       sizeof("2026-08-01T12:00:00Z")
 #define QUEUECTL_REASON_ID_SIZE  sizeof("0123456789ab")
 
+#define QUEUECTL_TIME_FORMAT     "%Y-%m-%dT%H:%M:%SZ"
+
 #define QUEUECTL_PRIORITY        "ezgh.priority"
+
+/* describes a waiting retry that has no reason */
+#define QUEUECTL_POSTPONED       "postponed, or released without a reason"
 
 
 typedef struct {
@@ -114,6 +119,10 @@ void queuectl_peek_nothing(queuectl_t *q, const char *state);
 /* Unlike a get, a page omits the state.  Adds it to a copy if it is needed. */
 queuectl_span_t queuectl_message_in_state(queuectl_span_t message,
     const char *state, queuectl_buf_t *copy);
+
+/* adds a text such as "running for 7m"; returns 0 if the job is not running */
+int queuectl_message_running_time(queuectl_span_t message,
+    queuectl_buf_t *text);
 
 
 /* queuectl_request.c: messages that queues_enqueue stored */

@@ -56,6 +56,35 @@ export async function jobOptions(t) {
   await page.getByRole("radio", { name: "Finished" }).waitFor({ state: "detached" })
 }
 
+export async function unfinished(t) {
+  await t.api("POST", "/queues", { name: "jobs" })
+  await t.api("POST", "/queues/jobs/messages", { body: "export" })
+  const report = ({ receiptHandle }, entry) => t.ask("POST", "/v1/receipts/visibility", { entries: [{ receiptHandle, visibilityTimeoutSeconds: 3600, ...entry }] })
+  const first = await receive(t)
+  const page = await t.inside("#/queues/jobs?state=running")
+  const result = page.locator(".message summary .result")
+  const resultAfter = async (seconds) => {
+    await page.clock.setFixedTime(Date.parse(first.firstReceivedAt) + seconds * 1000)
+    await page.reload()
+    return result.textContent()
+  }
+  const isWhole = async (view) => t.ok(await result.evaluate((node) => node.scrollWidth <= node.clientWidth), `${view}: the result is not cut`)
+
+  t.is(await resultAfter(-90), "Running for 0 s", "a clock that is behind gives no negative time")
+  t.is(await resultAfter(450), "Running for 7 min", "the first attempt shows its running time")
+  await report(first, { visibilityTimeoutSeconds: 0 })
+  const second = await receive(t)
+  await report(second, { progress: 40 })
+  t.is(await resultAfter(13_500), "First started 3 h 45 min ago40%", "a retry shows its first start, also beside its progress")
+  await inEveryView(t, page, "running", isWhole)
+
+  await report(second, { attempted: false })
+  await page.evaluate(() => { location.hash = "#/queues/jobs?state=retrying" })
+  t.is(await resultAfter(0), "Postponed, or released without a reason", "a postponed job says so")
+  t.is(await page.locator(".reasons tbody th").textContent(), "(postponed, or released without a reason)", "also in the failure reasons")
+  await inEveryView(t, page, "postponed", isWhole)
+}
+
 export async function finished(t) {
   await t.api("POST", "/queues", { name: "dead" })
   await t.api("POST", "/queues", { name: "jobs", finishedRetentionSeconds: 3600, priorities: true, redrivePolicy: { deadLetterQueueId: "dead", maxReceiveCount: 5 } })
