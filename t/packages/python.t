@@ -14,7 +14,7 @@ use NgxQueues::Server;
 # No lease expires, however slow the machine is.
 my $server = NgxQueues::Server->new(workers => 2, redis => { clock => NgxQueues::Clock->new(stopped_at => time) });
 
-unittest_ok($server, $PYTHON, $_) for qw/internals functions interruptions event_loops programs/;
+unittest_ok($server, $PYTHON, $_) for qw/internals functions interruptions groups event_loops programs/;
 
 $server->finish;
 done_testing;

@@ -125,6 +125,22 @@ class Backend(unittest.TestCase):
         self.assertEqual(self.signals,
                          ["READY", "RUNNING", "RUNNING", "FAILED"])
 
+    @with_options(tasks={"*": {"attempts": 5}})
+    def test_a_permanent_error_in_a_task_group(self):
+        result = tasks.fail_in_group.enqueue(postpones=False)
+        with self.assertRaises(Exception) as raised:
+            backend.worker().drain()
+        result.refresh()
+        [error] = result.errors
+        self.assertIs(error.exception_class, type(raised.exception))
+        self.assertIn("ExceptionGroup: PermanentError: gone", error.traceback)
+        self.assertEqual(self.signals, ["READY", "RUNNING", "FAILED"])
+
+    def test_a_postponement_in_a_task_group(self):
+        result = self.finish(tasks.fail_in_group.enqueue(postpones=True))
+        self.assertEqual((result.status, result.errors), ("READY", []))
+        self.assertEqual(self.signals, ["READY", "RUNNING"])
+
     def test_priorities(self):
         for priority in -100, -10, -1, 0, 1, 9, 10, 100:
             tasks.repeat.using(priority=priority).enqueue(priority)

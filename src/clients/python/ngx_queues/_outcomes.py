@@ -14,6 +14,7 @@ from ._http import encode
 
 Frame = tuple[str, str, str, int]  # module, file, function, line
 
+GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())  # from Python 3.11
 MAX_FRAMES = 100
 MAX_CAUSES = 2
 # Their frames would be in every stack.
@@ -54,20 +55,17 @@ class Outcome:
 
     @classmethod
     def raised(cls, error: BaseException) -> "Outcome":
-        if isinstance(error, Postpone):
-            return cls(postpone_seconds=error.seconds)
-        outcome = cls(is_permanent=isinstance(error, PermanentError))
-        if isinstance(error, Retry):
-            outcome.retry_seconds = error.seconds
-            error = error.__cause__ or error
-        try:
-            text = str(error)
-        except Exception:
-            text = ""
-        outcome.error = error
-        outcome.reason = type(error).__name__ + (text and f": {text}")
-        outcome.stack = _stack_of(error)
-        return outcome
+        """A group, as from a TaskGroup, means what all its members mean."""
+        members = _members_of(error)
+        if (seconds := _longest_delay(members, Postpone)) is not None:
+            cause = _cause_of(members[0])
+            return cls(postpone_seconds=seconds,
+                       reason="" if cause is None else _describe(cause))
+        error = _unwrap_retry(error)
+        return cls(error=error, reason=_describe(error), stack=_stack_of(error),
+                   retry_seconds=_longest_delay(members, Retry),
+                   is_permanent=all(isinstance(each, PermanentError)
+                                    for each in members))
 
     # Pickling drops an exception's stack and causes, and can fail on either
     # side. The other fields must arrive regardless.
@@ -117,6 +115,44 @@ class _Details(NamedTuple):
         return copy.with_traceback(_traceback_of(self.frames))
 
 
+def _members_of(error: Any) -> list[BaseException]:
+    """Flattens groups, except those that have a meaning of their own."""
+    if (not isinstance(error, GROUP)
+            or isinstance(error, (PermanentError, Postpone, Retry))):
+        return [error]
+    return [member for each in error.exceptions for member in _members_of(each)]
+
+
+def _first_member(error: Any) -> BaseException:
+    while isinstance(error, GROUP):
+        error = error.exceptions[0]
+    return cast(BaseException, error)
+
+
+def _longest_delay(members: list[BaseException],
+                   kind: type[Postpone | Retry]) -> int | None:
+    """None unless all members are of that kind."""
+    delays = [each.seconds for each in members if isinstance(each, kind)]
+    return max(delays) if len(delays) == len(members) else None
+
+
+def _unwrap_retry(error: BaseException) -> BaseException:
+    return (error.__cause__ or error) if isinstance(error, Retry) else error
+
+
+def _describe(error: BaseException) -> str:
+    """The Django backend takes the first word as the error's class."""
+    if isinstance(error, GROUP):
+        failure = _unwrap_retry(_first_member(error))  # can be a group again
+        text = _describe(_first_member(failure))
+    else:
+        try:
+            text = str(error)
+        except Exception:
+            text = ""
+    return type(error).__name__ + (text and f": {text}")
+
+
 def _remainder_of(report: traceback.TracebackException) -> str:
     """The message, notes, members of a group, and frames beyond MAX_FRAMES."""
     del report.stack[-MAX_FRAMES:]
@@ -150,8 +186,8 @@ def _stack_of(error: BaseException) -> str:
 
 
 def _cause_of(error: BaseException) -> BaseException | None:
-    if isinstance(error, getattr(builtins, "BaseExceptionGroup", ())):
-        return cast(BaseException, getattr(error, "exceptions")[0])
+    if isinstance(error, GROUP):
+        return _first_member(error)
     return error.__cause__ if error.__suppress_context__ else error.__context__
 
 

@@ -138,7 +138,7 @@ class TaskExecutor:
         # At its end, asyncio.run() cancels the jobs together with serve().
         if self._worker._is_stopping and isinstance(outcome.error,
                                                     asyncio.CancelledError):
-            outcome = Outcome(postpone_seconds=0)
+            outcome = Outcome(postpone_seconds=0, reason="the worker stopped")
         self._tasks.remove(task)
         self._task = self._job = None
         events.append(outcome)

@@ -7,6 +7,8 @@ from asgiref.sync import sync_to_async
 from django.db import connection
 from django.tasks import task
 
+from ngx_queues import PermanentError, Postpone
+
 
 @task
 def repeat(text="none", times=1):
@@ -17,6 +19,15 @@ def repeat(text="none", times=1):
 def fail(context, is_built_in):
     kind = KeyError if is_built_in else decimal.Overflow
     raise kind(context.attempt)
+
+
+@task
+async def fail_in_group(postpones):
+    async def call():
+        raise Postpone(900) if postpones else PermanentError("gone")
+
+    async with asyncio.TaskGroup() as group:
+        group.create_task(call())
 
 
 @task(queue_name="slow", takes_context=True)
