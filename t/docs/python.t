@@ -63,6 +63,16 @@ PYTHON
 END
 }
 
+if ($NgxQueues::Packages::PAGES !~ /release-0\.[678]\./) {
+    like(script_ok('a process with serve() runs a job, and stops at SIGTERM', $home, <<'END'),
+. run/env; cd shop
+.venv/bin/python standalone.py &
+.venv/bin/python -c 'from web import *; lookups.result(look_up.send("Lima")["message_id"])'
+kill $! && wait $!
+END
+         qr/^Opening connections\nClosing connections$/m, 'between its hooks');
+}
+
 script_ok('mypy accepts correct calls, and rejects the others', $home,
     "cd shop; cp $NgxQueues::Process::top/t/packages/python/typed.py .\n"
     . 'mypy --strict --enable-incomplete-feature=Unpack --python-executable=.venv/bin/python typed.py');
