@@ -23,6 +23,7 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
     ngx_log_t          log;
     ngx_str_t          cause;
     ngx_uint_t         is_new_problem;
+    const char        *hint;
     ngx_connection_t  *c;
 
     static const char  *causes[NGX_QUEUES_BASE_VALID] = {
@@ -52,9 +53,22 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
     ngx_queues_stat_add(unverified[ngx_min(verdict, NGX_QUEUES_BASE_INVALID)],
                         1);
 
+    /* decoding the body to find out would let anyone make us inflate one */
+
+    hint = "";
+
+    if (verdict == NGX_QUEUES_BASE_INVALID
+        && !ngx_queues_api_verify_is(api, NGX_QUEUES_BASE_SCHEME_TOKEN)
+        && ngx_queues_http_encoding(api->op->request)
+           != NGX_QUEUES_HTTP_IDENTITY)
+    {
+        hint = "; if the sender signs the uncompressed body, turn off its "
+               "compression";
+    }
+
     cause.data = buf;
-    cause.len = ngx_snprintf(buf, sizeof(buf), "%s; %s.", causes[verdict],
-                             fixes[verdict]) - buf;
+    cause.len = ngx_snprintf(buf, sizeof(buf), "%s; %s%s.", causes[verdict],
+                             fixes[verdict], hint) - buf;
 
     /* a handshake without a token is no webhook either */
 
@@ -90,8 +104,9 @@ ngx_queues_api_verify_reject(ngx_queues_api_t *api,
 
         ngx_log_error(NGX_LOG_WARN, &log, 0,
                       "\"queues_signature %V\" rejected a request from %V for "
-                      "\"%V\": %s; %s", &signature->name, &c->addr_text,
-                      &api->verifier->queue, causes[verdict], fixes[verdict]);
+                      "\"%V\": %s; %s%s", &signature->name, &c->addr_text,
+                      &api->verifier->queue, causes[verdict], fixes[verdict],
+                      hint);
     }
 
     ngx_queues_api_error(api, NGX_QUEUES_API_UNAUTHENTICATED, NULL,
