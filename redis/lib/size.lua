@@ -5,7 +5,7 @@
 -- or of another type count as 0.
 --
 -- Sampling starts at 10,000 messages for FIFO queues, ordered subscriptions and
--- logs, and at about 250 MB for other resources.  Without MEMORY USAGE, 10
+-- logs, and at about 250 MB for other resources.  Without MEMORY USAGE, 10 to 400
 -- messages per queue are sampled.
 
 local Size = ...
@@ -28,8 +28,16 @@ local SEGMENTS = 64
 local SAMPLE_READS, SAMPLE_BYTES = 100, 1048576
 local ROUNDING = 1.1            -- average of the allocator's size classes
 
+-- The allocator adds 0 to 25% to a block.  The exact size class is of no use, because a
+-- queue of mixed sizes has a mean that none of its messages has.
+local MIDDLE_ROUNDING = 1.125
+
+-- Newer Redis versions omit that rounding from a stream's MEMORY USAGE: 7.4 includes it, 8.6
+-- does not, and 8.4 changed the accounting.  Valkey includes it, and reports 7.2.4 here.
+local STREAM_ROUNDING = (redis.REDIS_VERSION_NUM or 0) >= 0x080400 and MIDDLE_ROUNDING or 1
+
 -- Without MEMORY USAGE
-local PROBED_ELEMENTS = 10
+local PAGE_LENGTH, MESSAGE_PAGES = 10, 40
 local ELEMENT_OVERHEAD = 64
 
 
@@ -44,19 +52,43 @@ local function text_bytes(value)
 end
 
 
--- Returns the first elements of a key, and their number.
-local function probe(key, key_type)
+-- Returns a few elements of a key, their number, and the cursor of the next ones, if any.
+local function read_page(key, key_type, cursor)
     if key_type.length == 'HLEN' then
-        local fields = try('HSCAN', key, '0', 'COUNT', PROBED_ELEMENTS)[2] or {}
+        local next_cursor, fields = unpack(try('HSCAN', key, cursor or '0', 'COUNT', PAGE_LENGTH))
 
-        return fields, #fields / 2
+        return fields, #(fields or {}) / 2, next_cursor ~= '0' and next_cursor
     end
 
-    local elements = key_type == Size.STREAM
-                     and try('XRANGE', key, '-', '+', 'COUNT', PROBED_ELEMENTS)
-                     or try('ZRANGE', key, '0', PROBED_ELEMENTS - 1)
+    if key_type == Size.STREAM then
+        local entries = try('XRANGE', key, cursor or '-', '+', 'COUNT', PAGE_LENGTH)
 
-    return elements, #elements
+        return entries, #entries, entries[PAGE_LENGTH] and '(' .. entries[PAGE_LENGTH][1]
+    end
+
+    local members = try('ZRANGE', key, '0', PAGE_LENGTH - 1)
+
+    return members, #members
+end
+
+
+-- Returns the mean text length of a key's first elements, and the cost.  Messages vary
+-- in size, so one page of them could miss all the large ones.
+local function probe(key, key_type)
+    local has_messages = key_type == Size.STREAM or key_type == Size.MESSAGE_HASH
+    local count, bytes, cursor = 0, 0, nil
+
+    for _ = 1, has_messages and MESSAGE_PAGES or 1 do
+        local elements, length, next_cursor = read_page(key, key_type, cursor)
+
+        count, bytes, cursor = count + length, bytes + text_bytes(elements), next_cursor
+
+        if not cursor or bytes >= SAMPLE_BYTES then
+            break
+        end
+    end
+
+    return bytes / max(count, 1), 3 * count + bytes / 1000
 end
 
 
@@ -90,14 +122,15 @@ local function sample_key(key, key_type, length)
                       Lib.text(key_type.samples))
 
     if type(bytes) ~= 'number' then
-        local elements, count = probe(key, key_type)
-        local probed = text_bytes(elements)
+        local mean, cost = probe(key, key_type)
 
-        return length * (probed / max(count, 1) + ELEMENT_OVERHEAD),
-               count + probed / 1000
+        return length * (MIDDLE_ROUNDING * mean + ELEMENT_OVERHEAD), cost
     end
 
-    if key_type ~= Size.STREAM and length > COMPACT_LENGTH then
+    if key_type == Size.STREAM then
+        bytes = bytes * STREAM_ROUNDING
+
+    elseif length > COMPACT_LENGTH then
         bytes = bytes + ENTRY_ROUNDING * length + next_table_bytes(length)
     end
 

@@ -10,7 +10,7 @@ use JSON::PP 'encode_json';
 use Test::More;
 
 use NgxQueues::Queue;
-use NgxQueues::RedisMemory qw/used_memory has_compact_entries understates_streams/;
+use NgxQueues::RedisMemory qw/used_memory has_compact_entries/;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 
@@ -31,7 +31,7 @@ my $admin = $redis->client;
 my $serial = 0;
 
 # The lowest and highest share of the limit, as in docs/operate/memory.md
-my $large_range = [0.75, understates_streams($admin) ? 1.3 : 1.2];
+my $large_range = [0.75, 1.2];
 my $tiny_range = [has_compact_entries($admin) ? 0.5 : 0.75, 1.2];
 
 sub flood {

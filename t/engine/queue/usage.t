@@ -8,6 +8,7 @@ use warnings;
 
 use FindBin;
 use JSON::PP qw(decode_json);
+use List::Util qw/sum uniq/;
 use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
@@ -44,15 +45,16 @@ sub pass_steps {
 
 sub measured { pass_steps(); field('bytes') }
 
-# Every element of every key, and the rounding of hash table entries
+# Every element of every key, and the rounding that MEMORY USAGE omits
 sub actual {
-    my $bytes = 0;
+    my ($bytes, $stream_rounding) = (0, understates_streams($r) ? 1.125 : 1);
 
     for my $key (@{ $r->call('KEYS', "$root:*") }) {
-        my $length = { hashtable => 'HLEN', skiplist => 'ZCARD' }
-            ->{ $r->call('OBJECT', 'ENCODING', $key) };
+        my $encoding = $r->call('OBJECT', 'ENCODING', $key);
+        my $length = { hashtable => 'HLEN', skiplist => 'ZCARD' }->{$encoding};
 
-        $bytes += $r->call('MEMORY', 'USAGE', $key, 'SAMPLES', 0);
+        $bytes += $r->call('MEMORY', 'USAGE', $key, 'SAMPLES', 0)
+                  * ($encoding eq 'stream' ? $stream_rounding : 1);
         $bytes += 8 * $r->call($length, $key) if $length;
     }
 
@@ -128,12 +130,35 @@ subtest 'used_memory' => sub {
 
     put_small($queue, 5000);
     put_large($queue, 20);
-    is_freed('a standard queue', understates_streams($r) ? 0.85 : 0.95, 1.05);
+    is_freed('a standard queue', 0.95, 1.05);
 
     $queue = create('tiny', kind => 'fifo');
     put_fifo($queue, "group-$_", ('x') x 100) for 1 .. 100;
     is_freed('tiny FIFO messages', 0.95, has_compact_entries($r) ? 1.4 : 1.05);
 };
+
+# The allocator adds almost nothing to 16,000 bytes, and a quarter to the other single sizes.
+for my $permission (qw/-memory|usage +memory|usage/) {
+    subtest "size classes, $permission" => sub {
+        fresh();
+        $r->call(qw/ACL SETUSER default/, $permission);
+
+        for my $sizes ([2100], [16_000], [66_000], [2100, 8300, 66_000], [(1000) x 20, 66_000]) {
+            my $queue = create('sized');
+
+            put($queue, '', map { 'x' x $_ } @$sizes) for 0 .. 8_000_000 / sum(@$sizes);
+            is_freed(join(' and ', uniq @$sizes) . ' bytes', 1 / 1.15, 1 / 0.86);
+        }
+
+        put_fifo(create('fifo', kind => 'fifo'), 'g', ('x' x 1000) x 95, ('x' x 66_000) x 5);
+
+        my $bytes = measured();
+
+        $r->call(qw/ACL SETUSER default +memory|usage/);
+        $r->call(qw/ACL LOG RESET/);
+        is_near($bytes, actual(), 0.13, 'a FIFO queue of mixed sizes');
+    };
+}
 
 subtest 'Pub/Sub' => sub {
     fresh();

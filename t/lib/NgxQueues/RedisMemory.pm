@@ -59,7 +59,9 @@ sub has_compact_entries {
 sub understates_streams {
     my ($redis) = @_;
 
-    return ($redis->call(qw/INFO server/) =~ /^redis_version:(\d+)/m)[0] >= 8;
+    my ($major, $minor) = $redis->call(qw/INFO server/) =~ /^redis_version:(\d+)\.(\d+)/m;
+
+    return ($major <=> 8 || $minor <=> 4) >= 0;
 }
 
 1;
