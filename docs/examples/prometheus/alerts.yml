@@ -19,7 +19,7 @@ groups:
             and ignoring (minor) max_over_time(queues_problem{minor=""}[5m]))
           or ignoring (minor) max by (organization, project, queue, code, minor) (
             max_over_time(queues_problem{severity="error", minor="true"}[1m])
-            or max_over_time(queues_problem{code="jobs_failing", minor="true"}[12m])
+            or max_over_time(queues_problem{code="jobs_failing", minor="true"}[15m])
             and on (organization, project, queue) max_over_time(queues_problem{code="retries_failing"}[1m])
             or max_over_time(queues_problem{code="jobs_failing", minor="true"}[4m])
             and on (organization, project, queue) max_over_time(queues_queue_retrying_messages[1m]) > 0

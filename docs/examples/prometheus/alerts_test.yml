@@ -822,3 +822,16 @@ tests:
         eval_time: 10m
       - expr: count_over_time(ALERTS{alertstate="firing", queue="brief"}[20m])
         eval_time: 20m
+
+  - name: a late fourth attempt leaves no gap between the two alerts
+    interval: 1m
+    input_series:
+      - series: queues_problem{organization="o", project="p", queue="q", code="jobs_failing", severity="error", minor="true"}
+        values: _ 1x4 stale
+      - series: queues_problem{organization="o", project="p", queue="q", code="retries_failing", severity="warning"}
+        values: _x9 1x21
+      - series: queues_queue_retrying_messages{organization="o", project="p", queue="q"}
+        values: 1x30
+    promql_expr_test:
+      - expr: count_over_time(absent(ALERTS{alertstate="firing"})[25m:1m])
+        eval_time: 30m
