@@ -129,11 +129,10 @@ def _first_member(error: Any) -> BaseException:
     return cast(BaseException, error)
 
 
-def _longest_delay(members: list[BaseException],
-                   kind: type[Postpone | Retry]) -> int | None:
+def _longest_delay(members: list[Any], kind: type[Exception]) -> int | None:
     """None unless all members are of that kind."""
-    delays = [each.seconds for each in members if isinstance(each, kind)]
-    return max(delays) if len(delays) == len(members) else None
+    is_uniform = all(isinstance(each, kind) for each in members)
+    return max(each.seconds for each in members) if is_uniform else None
 
 
 def _unwrap_retry(error: BaseException) -> BaseException:
