@@ -102,8 +102,11 @@ groups:
       # from the send, so raise 3600 above your longest job plus its longest wait.
       #
       # The rule misses a hung job while other jobs always wait, or retry for over 20%
-      # of the time. It also fires if a consumer hides a message for that long, or
-      # retries it by its visibility timeout alone, as SQS consumers do.
+      # of the time. In a queue with scheduled messages, it misses a delayed job that
+      # deployments keep restarting, because that job's age restarts too.
+      #
+      # It also fires if a consumer hides a message for over an hour, or retries it
+      # for that long by its visibility timeout alone, as SQS consumers do.
       - alert: QueuesJobUnfinished
         expr: >
           max by (organization, project, queue) (
