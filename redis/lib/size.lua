@@ -33,7 +33,7 @@ local ROUNDING = 1.1            -- average of the allocator's size classes
 local MIDDLE_ROUNDING = 1.125
 
 -- Newer Redis versions omit that rounding from a stream's MEMORY USAGE: 7.4 includes it, 8.6
--- does not, and 8.4 changed the accounting.  Valkey includes it, and reports 7.2.4 here.
+-- does not, and 8.4 is probably the first.  Valkey includes it, and reports 7.2.4 here.
 local STREAM_ROUNDING = (redis.REDIS_VERSION_NUM or 0) >= 0x080400 and MIDDLE_ROUNDING or 1
 
 -- Without MEMORY USAGE
