@@ -49,6 +49,8 @@ END
 symlink "$top/build/client/node_modules/bullmq", "$dir/node_modules/bullmq-original";
 system 'cp', '-R', "$top/docs/examples/bullmq-switch", "$dir/node_modules/bullmq";
 
+my $projects = 0;
+
 for my $names ('{ Queue, Worker, settings } from "ngx-queues/bullmq"',
                '{ Queue, UnrecoverableError, Worker } from "bullmq"')
 {
@@ -59,7 +61,9 @@ for my $names ('{ Queue, Worker, settings } from "ngx-queues/bullmq"',
 const worker = new Worker("bull", (job) => console.log("ran", job.data)).on("completed", () => worker.close())
 new Queue("bull").add("job", 7)
 END
-        is(script_ok($imports{$extension}, $dir, "node bull.$extension"), "ran 7\n", 'runs a job');
+        is(script_ok($imports{$extension}, $dir,
+                     "QUEUES_PROJECT=o/bull" . ++$projects . " node bull.$extension"),
+           "ran 7\n", 'runs a job');
     }
 }
 

@@ -105,6 +105,7 @@ sub check {
     my %ports;
 
     $text = $self->whole($text);
+    $text =~ s{^\s*queues_(?:secret_file|api_keys)\s+\K(?=\w)}{/etc/nginx/}mg;
     $text =~ s{([\s=])/(etc|mnt|var|run|usr/share/nginx)/}{$1$dir/$2/}g;
     $text =~ s{^(\s*listen\s+)(?:[\w.*\[\]:]+:)?(\d+)\b}
               {$1 . '127.0.0.1:' . ($ports{$2} //= free_port())}mge;
