@@ -11,7 +11,7 @@ groups:
     rules:
       # An error is minor only if it has been so for all of the last 5 minutes.
       # For one failing job, the alert lasts until QueuesNeedsAttention takes over.
-      # The last clause keeps a firing alert until that job's fourth attempt.
+      # The clauses with ALERTS only prolong a firing alert, if that job's fourth attempt is late.
       - alert: QueuesFailing
         expr: >
           max by (organization, project, queue, gate, code) (
@@ -19,8 +19,11 @@ groups:
             and ignoring (minor) max_over_time(queues_problem{minor=""}[5m]))
           or ignoring (minor) max by (organization, project, queue, code, minor) (
             max_over_time(queues_problem{severity="error", minor="true"}[1m])
+            or max_over_time(queues_problem{code="jobs_failing", minor="true"}[12m])
+            and on (organization, project, queue) max_over_time(queues_problem{code="retries_failing"}[1m])
             or max_over_time(queues_problem{code="jobs_failing", minor="true"}[15m])
             and on (organization, project, queue) max_over_time(queues_problem{code="retries_failing"}[1m])
+            and on (organization, project, queue, code, minor) ALERTS{alertname="QueuesFailing", alertstate="firing"}
             or max_over_time(queues_problem{code="jobs_failing", minor="true"}[4m])
             and on (organization, project, queue) max_over_time(queues_queue_retrying_messages[1m]) > 0
             and on (organization, project, queue, code, minor) ALERTS{alertname="QueuesFailing", alertstate="firing"})
@@ -106,7 +109,8 @@ groups:
       # deployments keep restarting, because that job's age restarts too.
       #
       # It also fires if a consumer hides a message for over an hour, or retries it
-      # for that long by its visibility timeout alone, as SQS consumers do.
+      # for that long by its visibility timeout alone, as SQS consumers do, and for a
+      # job that keeps postponing itself, but runs for over 80% of the time.
       - alert: QueuesJobUnfinished
         expr: >
           max by (organization, project, queue) (
@@ -119,7 +123,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.organization }}/{{ $labels.project }} {{ $labels.queue }}: a job from {{ $value | humanizeDuration }} ago is unfinished"
-          description: "Find it with 'queuectl peek QUEUE --state running'. If it hangs, give its handler a timeout, and restart its worker. If deployments keep restarting it, raise the worker's shutdown time and the supervisor's grace period. See docs/jobs/packages.md#deploy-workers."
+          description: "Find the oldest job with 'queuectl peek QUEUE --state running'. If it hangs, give its handler a timeout, and restart its worker. If its running time restarts at each deployment, raise the worker's shutdown time and the supervisor's grace period. See docs/jobs/packages.md#deploy-workers."
 
   - name: queues-archives
     rules:

@@ -789,7 +789,7 @@ tests:
           - exp_labels: { severity: warning, organization: o, project: p, queue: hung }
             exp_annotations:
               summary: "o/p hung: a job from 1h 15m 0s ago is unfinished"
-              description: "Find it with 'queuectl peek QUEUE --state running'. If it hangs, give its handler a timeout, and restart its worker. If deployments keep restarting it, raise the worker's shutdown time and the supervisor's grace period. See docs/jobs/packages.md#deploy-workers."
+              description: "Find the oldest job with 'queuectl peek QUEUE --state running'. If it hangs, give its handler a timeout, and restart its worker. If its running time restarts at each deployment, raise the worker's shutdown time and the supervisor's grace period. See docs/jobs/packages.md#deploy-workers."
       - alertname: QueuesJobUnfinished
         eval_time: 82m
     promql_expr_test:
@@ -835,3 +835,16 @@ tests:
     promql_expr_test:
       - expr: count_over_time(absent(ALERTS{alertstate="firing"})[25m:1m])
         eval_time: 30m
+
+  - name: two brief problems of one job start no alert
+    interval: 1m
+    input_series:
+      - series: queues_problem{organization="o", project="p", queue="q", code="jobs_failing", severity="error", minor="true"}
+        values: _ 1 1 stale
+      - series: queues_problem{organization="o", project="p", queue="q", code="retries_failing", severity="warning"}
+        values: _x12 1x5 stale
+      - series: queues_queue_retrying_messages{organization="o", project="p", queue="q"}
+        values: 1x17 0x9
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[25m])
+        eval_time: 25m
