@@ -1,5 +1,6 @@
 // Moves a queue's waiting, delayed and interrupted jobs from Redis, in an application that has the switch. See docs/jobs/migrate.md.
 // It names each job, flow and scheduler that stays behind, and then exits with 1. Failed jobs stay without a report.
+// If an unfinished job of the new queue has the same jobId, the old job is dropped as its duplicate.
 //
 //     REDIS_URL=redis://… node bullmq-move.mjs QUEUE [PREFIX]
 
@@ -8,10 +9,11 @@ import { Queue } from "bullmq"
 import { Queue as OldQueue } from "bullmq-original"
 
 /** @import { Job } from "bullmq-original" */
-/** @typedef {{ key: string, name: string, pattern?: string, every?: number | string, tz?: string }} Scheduler */
+/** @typedef {{ key: string, name: string, id?: string, pattern?: string, every?: number | string, tz?: string }} Scheduler */
 
 // The key that BullMQ computes for a repeatable job
 const COMPUTED_KEY = /^[\da-f]{32,}$|(:.*){4}/
+const LONGER_THAN_MD5 = /^[\da-f]{33,}$/
 
 /** Older versions of BullMQ ignore the option `url`, and would read the Redis on localhost. @param {string} url */
 function connectionTo(url) {
@@ -29,6 +31,7 @@ const options = { connection: connectionTo(process.env.REDIS_URL ?? ""), prefix 
 if (!name) throw new Error("pass the queue's name")
 if (!("settings" in await import("bullmq"))) throw new Error("install the switch first")
 const [old, queue] = [new OldQueue(name, options), new Queue(name, options)]
+const redis = await (old.client ?? old.backend.client)
 
 /** @param {string} problem */
 function report(problem) {
@@ -45,6 +48,7 @@ const hasSameKey = (before, now) => [now.key, createHash("md5").update(now.key).
 /** Schedulers with chosen ids can differ in nothing else, such as one per user. @param {Scheduler} before @param {Scheduler} now */
 const isSameRepeatable = (before, now) =>
   COMPUTED_KEY.test(before.key) && before.name === now.name && timingOf(before) === timingOf(now) && (!before.tz || before.tz === now.tz)
+  && (!now.id || LONGER_THAN_MD5.test(before.key))
 
 async function reportMissingSchedulers() {
   /** @type {Scheduler[]} */
@@ -69,20 +73,29 @@ async function belongsToFlow(job) {
 
 /** A worker that ends without close() leaves its jobs active, and their locks expire. @param {Job} job */
 async function isLocked(job) {
-  const redis = await (old.client ?? old.backend.client)
   return await redis.get(`${old.toKey(job.id)}:lock`) !== null
+}
+
+/** After changeDelay() or a failure, only the job's score has its due time, above 12 other bits. @param {Job} job */
+async function remainingDelay(job) {
+  const score = await redis.zscore(old.toKey("delayed"), job.id)
+  return Math.max(Math.floor(Number(score) / 4096) - Date.now(), 0)
 }
 
 /** Returns the options of the job's copy, or nothing if the new queue's scheduler adds its own. Throws if the job must stay. @param {Job} job */
 async function optionsOfCopy(job) {
   const isActive = await job.isActive()
-  if (!isActive && (job.repeatJobKey || job.opts.prevMillis)) return undefined
+  const delay = await remainingDelay(job)
+  if ((job.repeatJobKey || job.opts.prevMillis) && !isActive && !job.attemptsMade) {
+    // The new scheduler has usually sent this run too, so it does not change the exit status.
+    if (delay === 0) console.error(`the due run ${job.id} (${job.name}) was skipped; add it if the new scheduler has not run it`)
+    return undefined
+  }
   if (await belongsToFlow(job)) throw new Error("it belongs to a flow")
   if (isActive && await isLocked(job)) throw new Error("it may still be running; stop the old workers, and repeat this after their lockDuration")
 
-  // An interrupted run of a scheduler becomes a plain job.
+  // An interrupted or retrying run of a scheduler becomes a plain job.
   const opts = { ...job.opts, repeat: undefined, prevMillis: undefined, timestamp: undefined }
-  const delay = isActive ? 0 : job.delay && Math.max((job.processedOn ?? job.timestamp) + job.delay - Date.now(), 0)
   return { ...opts, jobId: opts.deduplication ? undefined : job.id, delay, priority: job.priority ?? opts.priority }
 }
 

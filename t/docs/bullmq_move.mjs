@@ -50,6 +50,18 @@ for (const [version, folder] of Object.entries(REFERENCES)) {
       assert.deepEqual([await queue.isPaused(), (await stored.request("GET")).schedules.length], [false, 1])
     })
 
+    it("a rescheduled job and a scheduler's retry keep their due time, and a due run is named", async (test) => {
+      const { old, queue, move } = setUpBoth(test)
+      await old.queue.upsertJobScheduler("retried", { ...YEARLY, immediately: true }, { data: "retry", opts: { attempts: 2, backoff: 5 * HOUR } })
+      await (await old.work(null, { lockDuration: HOUR }).getNextJob("token")).moveToFailed(new Error("failed"), "token")
+      await old.queue.upsertJobScheduler("due", { ...YEARLY, immediately: true })
+      await (await old.queue.add("a", "rescheduled", { delay: 30 * HOUR, timestamp: Date.now() - 20 * HOUR })).changeDelay(2 * HOUR)
+      for (const id of ["retried", "due"]) await queue.upsertJobScheduler(id, YEARLY)
+      const { status, output } = await move()
+      assert.deepEqual([status, output.match(/\(\w+\) was skipped/g)], [0, ["(due) was skipped"]], output)
+      assert.deepEqual((await queue.getDelayed()).map(({ data, delay }) => `${data} ${Math.round(delay / HOUR)}`).sort(), ["rescheduled 2", "retry 5"])
+    })
+
     it("locked jobs and flows are named, and do not pause the new queue", async (test) => {
       const { name, old, queue, move } = setUpBoth(test)
       for (const jobId of ["locked", "unreadable"]) {
@@ -72,12 +84,13 @@ for (const [version, folder] of Object.entries(REFERENCES)) {
       for (const [each, user] of [[old.queue, "user-1"], [queue, "user-2"]]) {
         await each.upsertJobScheduler(user, YEARLY, { name: "sync" })
         await each.add("poll", 1, { repeat: YEARLY, jobId: "kept" })
-        await each.add("rounded", 1, { repeat: { every: HOUR + 1 }, jobId: user })
+        await each.add("rounded", 1, { repeat: { every: HOUR + 1 }, jobId: each === queue ? undefined : user })
+        await each.add("digest", 1, { repeat: YEARLY, jobId: user })
         await each.add("report", 1, { repeat: each === queue ? YEARLY : { every: HOUR } })
       }
       const { repeatJobKey } = await old.queue.add("poll", 1, { repeat: YEARLY, jobId: "lost" })
       const { status, output } = await move()
-      assert.deepEqual([status, output.match(/(?<=\(job )\w+/g).sort(), output.includes(repeatJobKey)], [1, ["poll", "report", "sync"], true])
+      assert.deepEqual([status, output.match(/(?<=\(job )\w+/g).sort(), output.includes(repeatJobKey)], [1, ["digest", "poll", "report", "sync"], true])
     })
 
     it("a pause moves with the jobs, but only once", async (test) => {

@@ -139,7 +139,8 @@ it("what would stay on Redis throws", () => {
 it("the manual's grep finds unsupported calls, but neither supported ones nor dependencies", () => {
   const unsupported = ['new QueueEvents("a")', "@InjectFlowProducer()", "throw new DelayedError()", "useWorkerThreads: true", "sent.waitUntilFinished(events)",
     "worker.getNextJob(token)", "job.moveToDelayed(1)", "job?.updateData({})", "delayedJob.promote()", "mail.setGlobalConcurrency(1)", "mail.obliterate()",
-    "await this.mailQueue.client", "queue.getMetrics()", 'redis.keys("bull:*")', "lifo: true", "deduplication: { id, ttl: 5 }", "repeat: { every: 1000, limit: 3 }"]
+    "await this.mailQueue.client", "queue.getMetrics()", 'redis.keys("bull:*")', "lifo: true", "deduplication: { id, ttl: 5 }", "repeat: { every: 1000, limit: 3 }",
+    "repeat: {", "sizeLimit: 9"]
   const supported = ['queue.add("a", 1, { repeat: { every: 1000 } })', "job.changeDelay(1)", "queue.getRepeatableJobs()", "deduplication: { id }",
     "throw new UnrecoverableError()", "database.client", "form.updateData()"]
   const cwd = `${process.env.TMPDIR}/application`

@@ -22,6 +22,13 @@ it("an unchanged scheduler is not written, and the last call wins", async (test)
   assert.deepEqual([writes, (await stored.request("GET")).schedules.map(({ name, overlap }) => `${name} ${overlap}`)], [4, ["a skip", "b skip"]])
 })
 
+it("queue.remove() warns that a scheduler stays", async (test) => {
+  const { queue } = setUp(test)
+  await queue.remove((await queue.upsertJobScheduler("a", YEARLY)).id)
+  assert.deepEqual(await keysOf(queue), ["a"])
+  assert.match(logged.join(), /does not remove a job scheduler/)
+})
+
 it("a scheduler without tz follows a change of the process's time zone", async (test) => {
   const { queue } = setUp(test)
   const original = process.env.TZ

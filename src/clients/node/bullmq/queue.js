@@ -141,7 +141,12 @@ class Queue extends Base {
 
   /** @param {string} id */
   async remove(id) {
-    return Number(await this.#store.remove(() => this.#store.find(id)))
+    return Number(await this.#store.remove(async () => {
+      // A run that was moved from Redis has such an id too, and can be removed.
+      const message = await this.#store.find(id)
+      if (!message && String(id).startsWith("repeat:")) warnOnce("remove() does not remove a job scheduler; call removeJobScheduler()")
+      return message
+    }))
   }
 
   /** @param {number} graceMs @param {number} limit */
