@@ -394,8 +394,9 @@ subtest 'no view or setting is left out' => sub {
     my @unfetched = grep { my $pattern = s{\{\w+\}}{[^/]+}gr; !grep { /^$pattern$/ } @fetched } @paths;
 
     is_deeply([ uniq sort map { s{/\{\w+\}}{}gr =~ s{.*/}{}r } @unfetched ],
-              [qw/by-name check consumer-groups depth diagnostics dlq history lagging messages names namespaces
-                  overview projects status tasks traces workers/], 'the other paths return no settings');
+              [qw/analytics buffers by-name check consumer-groups depth diagnostics dlq history lagging messages
+                  names namespaces overview projects status tasks traces workers/],
+              'the other paths return no settings');
     is(scalar(() = $routes{pubsub} =~ /_route\(GET/g), 10, 'Pub/Sub has these eight views, and two lists of names');
     is_deeply([ sort $sqs =~ /_action\("((?:Get|List)\w+)/g ],
               [qw/GetQueueAttributes GetQueueUrl ListDeadLetterSourceQueues ListMessageMoveTasks ListQueueTags ListQueues/],
