@@ -36,7 +36,7 @@ Delivery.AUTO_PAUSED = 2    -- starts the reply of push_settle
 -- Positions in the arguments of push_claim, push_settle and push_done.
 local WORKER, FENCE, VERSION = 2, 3, 4
 
-local SELECTIONS = { new = true, probe = true, sweep = true }
+local SELECTIONS = { woken = true, new = true, probe = true, sweep = true }
 
 
 -- For how many seconds messages of a delivery are hidden; and the moment at
@@ -135,7 +135,7 @@ function Delivery.claim(root, s, args, token, now, out, selection)
         return out
     end
 
-    local text, h = Records.read_state(root, s.q, State.read)
+    local text, h = Records.read_state(root, s.q, State.read_with_waiters)
 
     if not text and Hooks.restore_sub(root, s.q) then
         text, h = State.read(Keys.hot(root, s.q))
@@ -149,17 +149,20 @@ function Delivery.claim(root, s, args, token, now, out, selection)
     end
 
     local vt = Delivery.hidden(p, s)
-    local receive = p.sub and Hooks.receive_sub or Receive.receive
+    local is_selective = selection and selection ~= 'woken'
     local got
 
     if h[6] and Settings.options(h[6]).is_paused then
         got = Reply.nothing(p, { wait = 1 }, nil, now)
-    elseif selection and not p.sub then
+    elseif is_selective and not p.sub then
         got = Probe.receive_probe(s, p, selection, token, vt, now)
-    elseif selection and not p.is_y then
+    elseif is_selective and not p.is_y then
         got = FirstAttempt.receive_first_attempt(s, p, h, token, vt, now)
+    elseif p.sub then
+        got = Hooks.receive_sub(p, h, tonumber(s.bs), token, vt, 1, now)
     else
-        got = receive(p, h, tonumber(s.bs), token, vt, 1, now)
+        got = Receive.receive(p, h, tonumber(s.bs), token, vt, 1, now, nil,
+                              selection and Receive.KEEPS_WAITING)
     end
 
     if not got then
@@ -193,10 +196,13 @@ end
 -- push_claim: takes a batch of a subscription's messages for its owner.
 -- Arguments: K worker fence ver token, and optionally a selection: "new" skips
 -- the retries of a Pub/Sub subscription; for others, see Probe.receive_probe().
+-- "woken" selects as usual, but looks one message ahead in a standard queue, like
+-- a woken long poll.  That reads another body, which a backlog should not pay for.
 -- Reply: a code, now (ms), and where the
 -- code is
 -- 0    the queue's visibility timeout (seconds), and what receive answers: where
---      there are no messages, the queue's next change publishes a hint
+--      there are no messages, or next shows that they are the last, the queue's
+--      next change publishes a notification
 -- 1    the worker is not the owner, or the subscription is paused or deleted
 -- 2    settings have changed, and these are they: 18 elements, as of push_sync
 -- 3    as many deliveries are open as may be: in how many ms the first one counts

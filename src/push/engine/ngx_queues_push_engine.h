@@ -195,6 +195,8 @@ struct ngx_queues_push_job_s {
     unsigned                      waiting:1;   /* in a line */
     unsigned                      eager:1;     /* the last claim found as many
                                                   messages as it may have */
+    unsigned                      drained:1;   /* the last claim left no
+                                                  message behind */
     unsigned                      probing:1;   /* the claim is a probe */
     unsigned                      again:1;     /* a hint came meanwhile */
     unsigned                      probe:1;     /* it may be another's */

@@ -70,6 +70,7 @@ ngx_queues_store_selection_encode(ngx_queues_encoder_t *encoder,
     const ngx_queues_SELECTION_t *selection = member;
 
     static ngx_str_t  words[] = {
+        [NGX_QUEUES_STORE_SELECT_WOKEN] = ngx_string("woken"),
         [NGX_QUEUES_STORE_SELECT_NEW] = ngx_string("new"),
         [NGX_QUEUES_STORE_SELECT_PROBE] = ngx_string("probe"),
         [NGX_QUEUES_STORE_SELECT_SWEEP] = ngx_string("sweep")

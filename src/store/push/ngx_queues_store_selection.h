@@ -7,6 +7,7 @@
 
 typedef enum {
     NGX_QUEUES_STORE_SELECT_ANY = 0,
+    NGX_QUEUES_STORE_SELECT_WOKEN,    /* any, and looks ahead for more */
     NGX_QUEUES_STORE_SELECT_NEW,
     NGX_QUEUES_STORE_SELECT_PROBE,
     NGX_QUEUES_STORE_SELECT_SWEEP

@@ -133,12 +133,17 @@ subtest 'a woken receive reports that it has drained the queue' => sub {
     send_jobs($queue, 3);
     is(receive($queue, '20 a more')->[3], -1, 'not while messages are left');
     receive($queue, 0);
-    is(receive($queue, '20 a more')->[3], 29_999, 'then with the next due time');
+    is(receive($queue, '20 a more')->[3], 30_000, 'then with the next due time');
     is(hot($queue, 'ww'), 'a ', 'and its worker waits again');
 
     send_jobs($queue, 1);
     cmp_ok(receive($queue, '20 a last')->[3], '>', 0, 'so does the last poll of a worker');
     is(hot($queue, 'ww'), '', 'which then does not wait');
+
+    $queue = create('policy', vt => 30, rp => '60');
+    send_jobs($queue, 2);
+    receive($queue, 0, 60);
+    is(receive($queue, '20 a more')->[3], 29_999, 'a retry policy makes the lease due 1 ms early');
 };
 
 sub maintained_after {

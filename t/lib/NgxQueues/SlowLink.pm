@@ -7,6 +7,8 @@ package NgxQueues::SlowLink;
 #     $link->call(set => delay => 0.3);    seconds before each reply is passed on
 #     $link->call(set => limit => 5000);   bytes per connection, then it stalls
 #     $link->call(set => once => 1);       the limit ends with the stalled connection
+#     $link->call(set => hold => 'GET');   after a client sends this text, it gets
+#                                          no reply until the next call
 #     $link->call('uploaded');             bytes since the last such call
 
 use strict;
@@ -40,13 +42,14 @@ sub run {
         Listen => 64, ReuseAddr => 1) or die "listen: $!\n";
     my $control = $accept_control->();
     my $select = IO::Select->new($listener, $control->{fh});
-    my (%peer, %sent);
+    my (%peer, %sent, @held);
     my $uploaded = 0;
 
     my $command = sub {
         my ($name, %settings) = @_;
 
         %$config = (%$config, %settings);
+        $select->add(grep { $_->opened } splice @held);
 
         return $name eq 'uploaded' ? ((0 + $uploaded), $uploaded = 0)[0] : 1;
     };
@@ -78,6 +81,11 @@ sub run {
             $sent{$from} += $size;
             return if $config->{limit} && $sent{$from} > $config->{limit};
             sleep $size / $config->{rate};
+
+            if ($config->{hold} && index($bytes, $config->{hold}) >= 0) {
+                $select->remove($to);
+                push @held, $to;
+            }
 
         } else {
             sleep $config->{delay} // 0;
