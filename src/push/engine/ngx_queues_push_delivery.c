@@ -42,6 +42,14 @@ ngx_queues_push_deliver(ngx_queues_push_job_t *job,
         return NGX_ERROR;
     }
 
+    if (d->nmessages < claimed->received.nmessages) {
+
+        /* "unwrap" has released all messages but the first */
+
+        job->drained = 0;
+        job->wanted = 1;
+    }
+
     ngx_queue_insert_tail(&ngx_queues_push_engine.deliveries, &d->all);
 
     ngx_queues_push_delivery_attach(d, job);
@@ -234,6 +242,10 @@ ngx_queues_push_delivery_begun(void *data)
 
     if (d->job) {
         d->job->connecting--;
+
+        if (d->job->turn_start == 0) {
+            d->job->turn_start = ngx_current_msec;
+        }
 
         ngx_queues_push_line_run();
     }

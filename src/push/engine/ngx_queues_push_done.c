@@ -67,6 +67,11 @@ ngx_queues_push_done_add(ngx_queues_push_delivery_t *d,
     ngx_queues_push_event(&d->gather, ngx_queues_push_done_gathered, job);
 
     ngx_post_event(&d->gather, &ngx_posted_events);
+
+    /* the job may use its slot again, so the lines are served after that */
+
+    ngx_queues_net_event_cancel(&ngx_queues_push_engine.serve);
+    ngx_queues_push_line_run();
 }
 
 

@@ -56,6 +56,7 @@
 /* where a job stands that is to claim */
 typedef enum {
     NGX_QUEUES_PUSH_PROBES = 0,                /* takes no messages */
+    NGX_QUEUES_PUSH_WOKEN,                     /* its queue was drained */
     NGX_QUEUES_PUSH_BRISK,
     NGX_QUEUES_PUSH_SLOW,                      /* its attempts hang */
     NGX_QUEUES_PUSH_NLINES
@@ -187,6 +188,7 @@ struct ngx_queues_push_job_s {
     ngx_queues_push_pacing_t      pacing;
     ngx_event_t                   pacing_timer;
     ngx_msec_t                    responded_at;
+    ngx_msec_t                    turn_start;  /* 0: not connected yet */
 
     u_char                        id[NGX_QUEUES_PUSH_ID_LEN];
     u_char                        queue_id[NGX_QUEUES_PUSH_ID_LEN];
@@ -497,7 +499,7 @@ void ngx_queues_push_job_pause(ngx_queues_push_job_t *job);
 /* Whether its attempts hang. */
 void ngx_queues_push_job_slow(ngx_queues_push_job_t *job, ngx_uint_t slow);
 
-/* 1 if nobody is before it in the line, which it leaves then. */
+/* 1 if no other job waits, or its turn continues.  It then leaves the line. */
 ngx_uint_t ngx_queues_push_line_first(ngx_queues_push_job_t *job);
 
 

@@ -13,12 +13,14 @@
 #define NGX_QUEUES_PUSH_RESERVE  8       /* this part of the slots */
 #define NGX_QUEUES_PUSH_CONNECTING  2    /* at once, before an answer */
 #define NGX_QUEUES_PUSH_HANGS    5000    /* ms: an attempt that takes longer */
+#define NGX_QUEUES_PUSH_TURN     100     /* ms: see ngx_queues_push_slots.h */
 
 
 typedef struct {
     ngx_queue_t   jobs[NGX_QUEUES_PUSH_NLINES];
     ngx_uint_t    n[NGX_QUEUES_PUSH_NLINES];
     unsigned      serving:1;
+    unsigned      backlogs_next:1;   /* a woken job had the last slot */
 } ngx_queues_push_lines_t;
 
 
@@ -73,7 +75,7 @@ ngx_queues_push_line_run(void)
 static void
 ngx_queues_push_line_handler(ngx_event_t *ev)
 {
-    ngx_uint_t  i;
+    ngx_uint_t  backlogs_next;
 
     if (ngx_queues_push_engine.draining) {
         return;
@@ -89,9 +91,14 @@ ngx_queues_push_line_handler(ngx_event_t *ev)
 
     ngx_queues_push_lines.serving = 1;
 
-    for (i = 0; i < NGX_QUEUES_PUSH_NLINES; i++) {
-        ngx_queues_push_line_serve(i);
-    }
+    backlogs_next = ngx_queues_push_lines.backlogs_next;
+
+    ngx_queues_push_line_serve(NGX_QUEUES_PUSH_PROBES);
+    ngx_queues_push_line_serve(backlogs_next ? NGX_QUEUES_PUSH_BRISK
+                                             : NGX_QUEUES_PUSH_WOKEN);
+    ngx_queues_push_line_serve(backlogs_next ? NGX_QUEUES_PUSH_WOKEN
+                                             : NGX_QUEUES_PUSH_BRISK);
+    ngx_queues_push_line_serve(NGX_QUEUES_PUSH_SLOW);
 
     ngx_queues_push_lines.serving = 0;
 
@@ -144,11 +151,15 @@ ngx_queues_push_line_serve(ngx_queues_push_line_e place)
             continue;
         }
 
-        if (place == NGX_QUEUES_PUSH_BRISK && ngx_queues_push_job_hangs(job)) {
+        if (place != NGX_QUEUES_PUSH_PROBES && ngx_queues_push_job_hangs(job)) {
             ngx_queues_push_job_slow(job, 1);
         }
 
-        if (job->probe || ngx_queues_push_job_may(job)) {
+        if (job->probe) {
+            ngx_queues_push_job_start(job);
+
+        } else if (ngx_queues_push_job_may(job)) {
+            l->backlogs_next = (place == NGX_QUEUES_PUSH_WOKEN);
             ngx_queues_push_job_start(job);
 
         } else {
@@ -310,8 +321,11 @@ ngx_queues_push_job_line(ngx_queues_push_job_t *job)
     if (job->probe) {
         place = NGX_QUEUES_PUSH_PROBES;
 
+    } else if (job->slow) {
+        place = NGX_QUEUES_PUSH_SLOW;
+
     } else {
-        place = job->slow ? NGX_QUEUES_PUSH_SLOW : NGX_QUEUES_PUSH_BRISK;
+        place = job->drained ? NGX_QUEUES_PUSH_WOKEN : NGX_QUEUES_PUSH_BRISK;
     }
 
     if (job->waiting && job->place == place) {
@@ -366,14 +380,19 @@ ngx_queues_push_job_pause(ngx_queues_push_job_t *job)
 ngx_uint_t
 ngx_queues_push_line_first(ngx_queues_push_job_t *job)
 {
+    ngx_uint_t                waiting;
     ngx_queues_push_lines_t  *l;
 
     l = &ngx_queues_push_lines;
 
     ngx_queues_push_job_line(job);
 
+    waiting = l->n[NGX_QUEUES_PUSH_WOKEN] + l->n[NGX_QUEUES_PUSH_BRISK]
+              + l->n[NGX_QUEUES_PUSH_SLOW];
+
     if (!job->waiting || job->probe
-        || l->n[NGX_QUEUES_PUSH_BRISK] + l->n[NGX_QUEUES_PUSH_SLOW] > 1
+        || (waiting > 1
+            && ngx_current_msec - job->turn_start >= NGX_QUEUES_PUSH_TURN)
         || !ngx_queues_push_job_may(job))
     {
         return 0;

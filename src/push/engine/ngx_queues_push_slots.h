@@ -16,6 +16,14 @@
  * - Subscriptions whose last attempt timed out share half of the slots.
  * - Until an endpoint responds, its subscription opens at most two connections
  *   at a time.  Subscriptions take turns at TLS handshakes.
+ *
+ * If subscriptions wait for slots:
+ *
+ * - One that gets a slot keeps it for further batches until 100 ms after it has
+ *   connected.  With one batch per turn, its connection would leave the pool
+ *   before its next turn, and each delivery would need a handshake.
+ * - Free slots go alternately to a backlog and to a subscription that was idle,
+ *   so a lone event does not wait for the turns of all backlogs.
  */
 
 #ifndef _NGX_QUEUES_PUSH_SLOTS_H_INCLUDED_
