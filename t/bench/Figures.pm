@@ -7,8 +7,8 @@ use warnings;
 
 use Exporter 'import';
 
-our @EXPORT = qw/median cpu_of cpu ratio numbers micro share section row note
-                 report summary_table/;
+our @EXPORT = qw/median percentile cpu_of cpu ratio numbers micro share section
+                 row note report summary_table/;
 
 my @COLUMNS = ('Workload', 'Rate/s', 'nginx µs', 'Redis µs', 'Client CPU',
                'Result', 'Target');
@@ -21,6 +21,14 @@ sub median {
 
     return @sorted % 2 ? $sorted[$#sorted / 2]
         : ($sorted[@sorted / 2] + $sorted[@sorted / 2 - 1]) / 2;
+}
+
+sub percentile {
+    my ($percent, @values) = @_;
+
+    my @sorted = sort { $a <=> $b } @values;
+
+    return $sorted[$percent / 100 * $#sorted];
 }
 
 

@@ -69,7 +69,7 @@ sub wake {
         my @ms = map { $late->{$_} } grep { /^$name-/ } keys %$late;
 
         row($what, values => [
-            map { [sprintf('p%d %.3f ms', $_, at($_, @ms)), undef, ''] }
+            map { [sprintf('p%d %.3f ms', $_, percentile($_, @ms)), undef, ''] }
                 50, 99 ]);
     }
 }
@@ -84,7 +84,7 @@ sub fresh {
 sub sink {
     my $dir = temp_dir();
     my $sink = Soak::Sink->new(files => tls_files(), journals => $dir,
-                               name => 'sink');
+                               name => 'sink', buffered => 1);
 
     return ($sink, $dir);
 }
@@ -141,18 +141,12 @@ sub lateness {
     return \%late;
 }
 
-sub at {
-    my ($percent, @values) = @_;
-
-    my @sorted = sort { $a <=> $b } @values;
-
-    return $sorted[$percent / 100 * $#sorted];
-}
-
 
 # subscriptions with steady traffic, alone and beside such as hang
 
-sub fair {
+sub fair { alone(1, \&beside_hanging) }
+
+sub beside_hanging {
     my ($sink, $journals) = sink();
     my $hang = endpoint()->{port};
 
@@ -191,20 +185,23 @@ sub fair {
     $sink->stop;
 
     my $late = lateness(\%sent, $journals);
+    my @first_on_connection = map { $_->{items}[0] }
+                              grep { $_->{nth} == 1 } Soak::Journal::load($journals);
     my $alone;
 
     for my $n (0, 1, 3) {
         my @ms = map { $late->{$_} } grep { /^$n-/ } keys %$late;
-        my $p99 = at(99, @ms);
+        my $p99 = percentile(99, @ms);
 
         $alone //= $p99;
         row($n ? "Same, plus $n with a hanging endpoint"
             : 'Send to delivery, ' . GOOD . ' subscriptions', values => [
-            [sprintf('p50 %.3f ms', at(50, @ms)), undef, ''],
+            [sprintf('p50 %.3f ms', percentile(50, @ms)), undef, ''],
             [sprintf('p99 %.3f ms', $p99),
              $n ? ($p99 <= 1.5 * $alone, sprintf 'p99 <= %.3f ms', 1.5 * $alone)
                 : (undef, '')],
-            [sprintf('max %.3f ms', at(100, @ms)), undef, ''],
+            [sprintf('max %.3f ms', percentile(100, @ms)), undef, ''],
+            [grep({ /^$n-/ } @first_on_connection) . ' new connections'],
             $n ? [sprintf('up to %d hung', median(@{ $most[$n] })), undef, '']
                : (),
         ]);
@@ -257,6 +254,7 @@ sub alone {
 
     $instance->configure(workers => $workers);
     Bench::on($instance, $workload);
+    undef $connection;
 
     warn $instance->error_log if length $instance->error_log;
     $instance->quit;

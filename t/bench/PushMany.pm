@@ -1,12 +1,12 @@
 package PushMany;
 
-# One event for each of 1,000 HTTPS endpoints, with and without hanging ones, and
-# what a TLS handshake adds to a delivery.
+# One event for each of 1,000 HTTPS endpoints, with and without hanging ones, what a
+# TLS handshake adds to a delivery, and what an event costs that travels alone.
 
 use strict;
 use warnings;
 
-use Time::HiRes 'time';
+use Time::HiRes qw/sleep time/;
 
 use NgxQueues::Dns;
 use NgxQueues::Process 'slurp';
@@ -24,7 +24,7 @@ use constant {
 };
 
 # An nginx that serves all host names. While the file "hang" exists, it never
-# responds below /flaky. It logs the other requests.
+# responds below /flaky. It logs the key exchange of the other requests.
 
 sub endpoints {
     my ($files) = @_;
@@ -36,7 +36,8 @@ sub endpoints {
         or die "listen: $!\n";
     my $server = NgxQueues::Server->new(
         redis => 0, queues => 0, connections => 8192, log_level => 'warn',
-        main => 'worker_rlimit_nofile 8192;', server => <<"        END",
+        main => 'worker_rlimit_nofile 8192;', http => 'log_format curve $ssl_curve;',
+        server => <<"        END",
         listen 127.0.0.1:$port ssl backlog=4096;
         ssl_certificate $files->{certificate};
         ssl_certificate_key $files->{key};
@@ -44,9 +45,9 @@ sub endpoints {
         keepalive_requests 1000000;
         END
         locations => <<"        END");
-        location / { access_log %%DIR%%/arrived.log; return 200; }
+        location / { access_log %%DIR%%/arrived.log curve; return 200; }
         location /close {
-            access_log %%DIR%%/arrived.log;
+            access_log %%DIR%%/arrived.log curve;
             keepalive_timeout 0;
             return 200;
         }
@@ -118,14 +119,35 @@ sub cost {
     return $spent->{nginx} * 1e6 / DELIVERIES;
 }
 
+# From the send to the ack, on a kept connection.
+
+sub lone_cost {
+    my ($endpoints) = @_;
+
+    subscribe($endpoints, 'lone', '/');
+
+    my $spent = spent(sub {
+        await_arrivals($endpoints, DELIVERIES, sub {
+            for (1 .. DELIVERIES) {
+                client()->post(Bench::API . '/p/queues/lone/messages', one());
+                sleep 0.005;
+            }
+        });
+    });
+
+    return cpu_of({ %$spent, answers => DELIVERIES });
+}
+
 sub measure {
     my ($endpoints) = @_;
 
     my $new = cost($endpoints, 'new', '/close');
     my $kept = cost($endpoints, 'kept', '/');
+    my ($curve) = slurp($endpoints->{server}->dir . '/arrived.log') =~ /(.*)/;
 
-    row('nginx CPU per raw delivery, new TLS connection', values => [micro($new)]);
+    row('nginx CPU per raw delivery, new TLS connection', values => [micro($new), ["key exchange $curve"]]);
     row('nginx CPU per raw delivery, kept connection', values => [micro($kept)]);
+    row('One raw event at a time, from its send to its ack', cpu => [lone_cost($endpoints)]);
 
     subscribe($endpoints, "c$_", $_ <= HANGING ? '/flaky' : '/') for 1 .. ENDPOINTS;
 

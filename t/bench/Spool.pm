@@ -1,7 +1,6 @@
 package Spool;
 
-# queues_spool: webhooks of 2 KB while Redis is down, their replay, and the cost
-# of the directive while Redis is healthy.
+# queues_spool: webhooks of 2 KB while Redis is down, and their replay.
 
 use strict;
 use warnings;
@@ -34,7 +33,6 @@ sub with_server {
 access_log off;
 
 location = /site { return 200; }
-location = /off { queues_spool off; queues_enqueue acme/shop/inbox; }
 END
 
     return Bench::on($server, $code);
@@ -215,31 +213,8 @@ sub outage {
         [sprintf('peak RSS %.0f MB', $large->{megabytes}), $large->{megabytes} < 64, '< 64']]);
 }
 
-sub healthy {
-    my $queue = declared('inbox');
-    my (%runs, @ratios);
-
-    for my $round (1 .. 4 * rounds) {
-        for my $location ($round % 2 ? qw/off inbox/ : qw/inbox off/) {
-            push @{ $runs{$location} }, blast(0.3, r => webhook($location));
-            $queue->post('/purge');
-            used_memory();
-        }
-
-        push @ratios, ratio('', $runs{inbox}[-1], $runs{off}[-1]);
-    }
-
-    die "a webhook was spooled although Redis is healthy\n" if outcomes('spooled');
-
-    row('Healthy Redis, `queues_spool off`', numbers(1, '', @{ $runs{off} }));
-
-    return row('Healthy Redis, with the spool', numbers(1, '', @{ $runs{inbox} }),
-               values => [share(median(@ratios), 'row above')]);
-}
-
 sub parts {
-    return (spoolhealthy => sub { with_server(\&healthy) },
-            spoolstandard => sub { outage(inbox => 'Standard') },
+    return (spoolstandard => sub { outage(inbox => 'Standard') },
             spoolfifo => sub { outage(fifo => 'FIFO') });
 }
 

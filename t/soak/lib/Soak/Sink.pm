@@ -19,6 +19,9 @@ package Soak::Sink;
 #     $sink->answer('/a', 'close');         200, and the connection is closed
 #     $sink->stop;                          what is open counts as not answered
 #
+# With buffered => 1, the journal is written only at the stop, so that a slow
+# disk delays no response.
+#
 # What is told is in force when the call returns. Without an answer: 200, at
 # once. Without a secret "signed" is 1.
 
@@ -104,7 +107,7 @@ sub DESTROY {
 
 # the process
 
-my (%o, $tls, %conns, %open, %answers, %secrets, @due, $readable);
+my (%o, $tls, %conns, %open, %answers, %secrets, @due, $readable, @unwritten);
 my $serial = 0;
 
 sub serve {
@@ -141,6 +144,7 @@ sub serve {
     }
 
     drop($_) for values %conns;
+    $o{journal}->write(@$_) for @unwritten;
 }
 
 sub told {
@@ -333,11 +337,13 @@ sub over {
 
     $open{ $d->{path} }--;
 
-    $o{journal}->write(push => $d->{begin}, $end,
+    my @record = (push => $d->{begin}, $end,
         { status => $status, map {
               $_ => $d->{$_}
           } qw/path id claimed open signed connection nth/ },
         @{ $d->{items} });
+
+    $o{buffered} ? push @unwritten, \@record : $o{journal}->write(@record);
 }
 
 1;
