@@ -1,6 +1,7 @@
 package NgxQueues::Postgresql;
 
-# A private PostgreSQL on a Unix socket.
+# A private PostgreSQL on a Unix socket. The arguments of new() are further options of
+# the server.
 
 use strict;
 use warnings;
@@ -15,9 +16,9 @@ my $bin = (glob '/usr/lib/postgresql/*/bin')[-1];
 my @as_user = $> ? () : qw/setpriv --reuid=nobody --pdeathsig=keep/;
 
 sub new {
-    my ($class) = @_;
+    my ($class, @options) = @_;
 
-    my $self = bless { data => temp_dir(), log => temp_dir() . '/postgresql' }, $class;
+    my $self = bless { data => temp_dir(), log => temp_dir() . '/postgresql', options => \@options }, $class;
 
     die "PostgreSQL is not installed\n" if !$bin;
     chown scalar(getpwnam 'nobody'), -1, $self->{data} if @as_user;
@@ -28,6 +29,8 @@ sub new {
     return $self->start;
 }
 
+sub pid { return $_[0]{pid} }
+sub socket_dir { return $_[0]{data} }
 sub url { return "postgresql://test@/postgres?host=$_[0]{data}" }
 
 sub start {
@@ -41,7 +44,8 @@ sub start {
 
     wait_for {
         $self->{pid} = spawn({ out => $log, death => 'TERM' }, @as_user,
-                             "$bin/postgres", '-F', '-D', $data, '-k', $data, '-h', '')
+                             "$bin/postgres", '-F', '-D', $data, '-k', $data, '-h', '',
+                             @{ $self->{options} })
             if !$self->{pid} || gone($self->{pid});
 
         slurp($log) =~ /ready to accept connections/;
