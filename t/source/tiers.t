@@ -136,9 +136,9 @@ local @ENV{qw/PATH BUILD/} = ("$dir/bin:$ENV{PATH}", "$dir/build");
 
 my ($steps) = qx{t/tools/release_test misspelled 2>&1} =~ /^Unknown step "misspelled". Allowed: (.*)/;
 
-# These two would download their servers.
+# These would download their servers, or need programs that CI does not install.
 
-$steps =~ s/ (?:newer-redis|valkey)\b//g;
+$steps =~ s/ (?:newer-redis|valkey|clients)\b//g;
 
 my $output = qx{t/tools/release_test $steps};
 

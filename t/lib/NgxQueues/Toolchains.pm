@@ -1,0 +1,93 @@
+package NgxQueues::Toolchains;
+
+# Builds the programs of t/interop, with their libraries from Maven Central, the Go
+# module proxy or PyPI. The results stay in build/interop.
+#
+#     my $classpath = maven_build('t/interop/sqs/java');       # pom.xml
+#     my $bin = go_build('t/interop/sqs/go');                  # go.mod
+#     my $python = python_env('t/interop/sqs/python');         # requirements.txt
+#
+# Further arguments copy files or folders into the project, such as an example of
+# the manual: go_build(FOLDER, 'docs/examples/sqs/worker.go' => 'worker/main.go').
+
+use strict;
+use warnings;
+
+use Exporter 'import';
+use File::Basename 'dirname';
+use File::Path qw/make_path remove_tree/;
+
+use NgxQueues::Process qw/spawn reap slurp/;
+
+our @EXPORT_OK = qw/maven_build go_build python_env/;
+
+my $top = $NgxQueues::Process::top;
+
+
+sub maven_build {
+    my $dir = copy_project(@_);
+
+    run_in($dir, qw/mvn --batch-mode compile dependency:build-classpath/,
+           '-Dmdep.outputFile=classpath');
+
+    return "$dir/target/classes:" . slurp("$dir/classpath");
+}
+
+
+# Returns the folder with a binary for each main package.
+
+sub go_build {
+    my $dir = copy_project(@_);
+
+    run_in($dir, qw{go vet ./...});
+    run_in($dir, qw{go build -o bin/ ./...});
+
+    return "$dir/bin";
+}
+
+
+sub python_env {
+    my $dir = copy_project(@_);
+
+    run_in($dir, qw/python3 -m venv venv/);
+    run_in($dir, qw{venv/bin/pip install --disable-pip-version-check -r requirements.txt});
+
+    return "$dir/venv/bin/python";
+}
+
+
+sub copy_project {
+    my ($folder, %additions) = @_;
+
+    my $dir = "$top/build/interop/" . $folder =~ s{^t/interop/}{}r;
+
+    remove_tree($dir);
+
+    for my $copy ([$folder, '.'], map { [$_, $additions{$_}] } sort keys %additions) {
+        my ($from, $to) = @$copy;
+
+        $from = "$top/$from" if $from !~ m{^/};
+        make_path(dirname("$dir/$to"));
+        system('cp', '-RT', $from, "$dir/$to") == 0 or die "cannot copy $from\n";
+    }
+
+    return $dir;
+}
+
+
+sub run_in {
+    my ($dir, @command) = @_;
+
+    my $log = "$dir.log";
+
+    unlink $log;
+
+    my $status = reap(spawn({ out => $log, env => { CGO_ENABLED => 0, GOTOOLCHAIN => 'local' } },
+                            'env', "--chdir=$dir", @command), 900, $log);
+
+    die "@command in $dir:\n", slurp($log) if $status // 1;
+
+    return;
+}
+
+1;
