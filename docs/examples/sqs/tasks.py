@@ -4,6 +4,7 @@ import os
 from urllib.parse import urlsplit
 
 from celery import Celery, Task
+from kombu.transport.SQS import Channel
 
 endpoint = urlsplit(os.environ["AWS_ENDPOINT_URL_SQS"])
 
@@ -11,10 +12,18 @@ app = Celery("tasks", broker=f"sqs://{endpoint.netloc}")
 app.conf.broker_transport_options = {
     "is_secure": endpoint.scheme == "https",
     "visibility_timeout": 120,
+    "polling_interval": 0.05,
 }
 app.conf.task_acks_late = True
 app.conf.task_acks_on_failure_or_timeout = False
 app.conf.worker_prefetch_multiplier = 1
+
+# Workaround for Celery 5.7: Kombu turns a failed poll into an empty list, but
+# then expects a dict, and the worker exits.
+on_messages = Channel._on_messages_ready
+Channel._on_messages_ready = lambda channel, url, name, result: on_messages(
+    channel, url, name, result or {}
+)
 
 
 @app.task(bind=True)  # type: ignore

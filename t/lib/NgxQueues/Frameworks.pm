@@ -31,6 +31,8 @@ my $programs = "$top/t/client/frameworks";
 my @frameworks = (
     { name => 'celery', fetches_ahead => 1, default_timeout => 120,
       command => ($ENV{CELERY_PYTHON} // 'python3') . " $programs/celery_jobs.py",
+      sends_group => $ENV{CELERY_PYTHON}
+          && !system($ENV{CELERY_PYTHON}, '-c', 'import kombu; exit(kombu.VERSION < (5, 7))'),
       active => qr/A job is active/, stopping => qr/Warm shutdown/ },
     { name => 'messenger', fetches_ahead => 1, resends => 1, default_timeout => 30,
       command => ($ENV{MESSENGER_PHP} // 'php') . " $programs/messenger.php",
