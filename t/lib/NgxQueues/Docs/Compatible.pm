@@ -9,6 +9,7 @@ use warnings;
 my @elsewhere = (
     ['docs/operate/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
     (map { ['docs/compatible/sqs.md', $_, qr/./, 't/docs/guides_sqs.t'] } qw/sh python yaml/),
+    (map { ['docs/compatible/sqs.md', $_, qr/./, 't/interop/sqs.t'] } qw/java go/),
     (map { ['docs/jobs/frameworks.md', $_, qr/./, 't/docs/guides_frameworks.t'] } qw/php ruby yaml/),
     (map { ['docs/jobs/migrate.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python ruby js/),
     (map { ['docs/jobs/testing.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python/),
