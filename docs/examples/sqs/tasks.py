@@ -19,7 +19,7 @@ app.conf.task_acks_on_failure_or_timeout = False
 app.conf.worker_prefetch_multiplier = 1
 
 # Workaround for Celery 5.7: Kombu turns a failed poll into an empty list, but
-# then expects a dict, and the worker exits.
+# then expects a dict, and the worker stops.
 on_messages = Channel._on_messages_ready
 Channel._on_messages_ready = lambda channel, url, name, result: on_messages(
     channel, url, name, result or {}
