@@ -102,6 +102,13 @@ function Hooks.keep_order(update, group, entries)
     local is_returning = false
 
     for _, entry in ipairs(entries) do
+
+        -- An ack is final: the extension that clients send on receipt can
+        -- arrive after it, and a new lease would block the key.
+        if entry.moment > 0 and is_accepted(entry) and not update.p.is_e then
+            entry.moment, update.nf = 0, update.nf - 1
+        end
+
         if entry.moment == 0 then
             if entry.token ~= front.token then  -- front was redelivered
                 entry.token = '-'

@@ -116,6 +116,23 @@ $p->ack('mine', @m[0, 2, 3]);
 $p->modify('mine', 600, @m[2, 3]);
 is(data(drain('mine')), '2 3 4', 'acks after the nack, and a late extension');
 
+# Google's clients extend a lease on receipt, which a fast handler's ack overtakes.
+
+for my $seconds (600, 0) {
+    my $name = "late$seconds";
+
+    $p->topic($name);
+    $p->sub($name, $name, enableMessageOrdering => \1, ackDeadlineSeconds => 600,
+            retryPolicy => { minimumBackoff => '600s' });
+    @m = four($name, $name);
+    $p->publish($name, keyed('k', 5));
+    $p->ack($name, @m[1 .. 3]);
+    $p->modify($name, $seconds, @m[1 .. 3]);
+    is(counts($name)->{counts}{inFlight}, 1, "deadline $seconds after an ack leases nothing");
+    $p->ack($name, $m[0]);
+    is(data(drain($name)), '5', 'and does not block the key');
+}
+
 @m = four('mine', 'topic');
 $p->ack('mine', @m[0, 2]);
 $p->modify('mine', 0, @m[1, 3]);
@@ -145,10 +162,12 @@ for my $attempt (1 .. 5) {
     is(join(' ', map { $_->{deliveryAttempt} } @m), "$attempt 1 1",
        "attempt $attempt counts only for the nacked message");
     $p->ack('poison', @m[1, 2]);
+    $p->modify('poison', 600, @m);
     $p->modify('poison', 0, $m[0]);
     @m = $p->pull('poison', 10);
 }
 
+is(counts('poison')->{counts}{inFlight}, 0, 'no lease outlasts the dead letter');
 is(data(@m), '', 'the acks take effect after the dead letter');
 is(data(drain('dead')), '2', 'which is the only one');
 is(counts('poison')->{totals}{acknowledged}, 3, 'and they are counted');
