@@ -187,6 +187,7 @@ for my $file (grep { -f } glob "$top/docs/examples/{customers,pubsub,queen,queue
 
     ok(index($guides, "](../examples/$api/$name)") >= 0, "a guide links to $api/$name");
     ok(index(slurp("$top/t/docs/guides_$api.t")
+             . slurp("$top/t/interop/$api.t")
              . slurp("$top/t/lib/NgxQueues/Docs/Guides.pm"),
              $name) >= 0,
        "$api/$name is tested");

@@ -75,7 +75,7 @@ for my $client (@ARGV ? @ARGV : sort keys %commands) {
     subtest $client => sub {
         $dir = temp_dir();
         $server = NgxQueues::Pubsub::server(auth => 1, workers => 3, http2 => 1, tls => 1,
-                                            redis => { aof => 1 });
+                                            redis => { aof => 1, clock => 1 });
         $api = NgxQueues::Pubsub->new($server);
         $api->topic('dead');
         $api->sub('dead', 'dead', ackDeadlineSeconds => 15);
@@ -90,7 +90,7 @@ for my $client (@ARGV ? @ARGV : sort keys %commands) {
         disruption(reload => sub { $server->reload(drained => 30) });
         disruption(restart => sub { $server->redis->restart });
         exactly_once();
-        graceful_stop($worker);
+        $client eq 'spring' ? abandoning_stop($worker) : graceful_stop($worker);
 
         ok !$google->accept, 'the client asked Google for nothing';
         diag output() =~ s/^(?:start|end) .*\n//mgr if !Test::More->builder->is_passing;
@@ -266,6 +266,24 @@ sub graceful_stop {
     ok defined reap($worker, 90), 'the worker stops';
     is scalar(ended('slow-stop')), 1, 'after its running handler';
     is counts()->{inFlight}, 0, 'whose message is acknowledged';
+
+    return;
+}
+
+# Spring's channel adapter does not wait for running handlers.
+
+sub abandoning_stop {
+    my ($worker) = @_;
+
+    $api->publish('jobs', job('slow-stop'));
+    printed(qr/^start slow-stop$/m);
+
+    kill TERM => $worker;
+    ok defined reap($worker, 90), 'the worker stops';
+
+    $server->redis->advance(600);
+    is join(' ', map { $_->{message}{attributes}{name} } $api->pull('jobs', 10)), 'slow-stop',
+       'and its unfinished message is redelivered';
 
     return;
 }

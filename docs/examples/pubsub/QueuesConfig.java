@@ -20,6 +20,7 @@ class QueuesConfig {
         return SubscriberStubSettings.defaultGrpcTransportProviderBuilder()
                 .setEndpoint(host)
                 .setHeaderProvider(FixedHeaderProvider.create("authorization", "Bearer " + key))
+                .setMaxInboundMetadataSize(4 * 1024 * 1024)
                 .setKeepAliveTimeDuration(Duration.ofMinutes(5))
                 .build();
     }

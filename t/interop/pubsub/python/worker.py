@@ -14,8 +14,8 @@ settings = {
     "credentials": Credentials(os.environ["API_KEY"]),
     "client_options": {"api_endpoint": os.environ["PUBSUB_HOST"]},
 }
-publisher = pubsub_v1.PublisherClient(
-    publisher_options=pubsub_v1.types.PublisherOptions(enable_message_ordering=True), **settings)
+ordering = pubsub_v1.types.PublisherOptions(enable_message_ordering=True)
+publisher = pubsub_v1.PublisherClient(publisher_options=ordering, **settings)
 subscriber = pubsub_v1.SubscriberClient(**settings)
 
 
@@ -55,6 +55,7 @@ for i in range(60):
     publisher.publish(TOPIC, b"job", ordering_key=key, name=f"{key}-{i}")
 
 with subscriber:
-    stream = subscriber.subscribe(SUBSCRIPTION, handle, await_callbacks_on_shutdown=True)
+    stream = subscriber.subscribe(SUBSCRIPTION, handle,
+                                  await_callbacks_on_shutdown=True)
     signal.signal(signal.SIGTERM, stop)
     stream.result()

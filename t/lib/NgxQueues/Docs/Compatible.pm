@@ -22,6 +22,7 @@ my @elsewhere = (
     ['docs/compatible/pubsub-differences.md', 'http', qr/^POST/, 't/docs/shapes.t'],
     ['docs/compatible/pubsub-differences.md', 'js', qr/^import /m, 't/pubsub/client.t'],
     ['docs/compatible/pubsub-differences.md', 'js', qr/^const \[\{ messageIds/m, 't/docs/shapes.t'],
+    (map { ['docs/compatible/pubsub-grpc.md', $_, qr/./, 't/interop/pubsub.t'] } qw/go properties/),
     (map { ["docs/compatible/$_.md", 'hcl', qr/./, 't/docs/guides_terraform.t'] }
          qw/sqs pubsub/),
 );
