@@ -22,6 +22,14 @@ ngx_queues_api_parse_body(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
+    /* OpenAPI Generator's Go client sends null if it has no body */
+
+    if (optional && policy == &ngx_queues_api_strict
+        && ngx_queues_api_absent(body))
+    {
+        return ngx_queues_base_json_parse(&empty, &body->value, &reason);
+    }
+
     return NGX_OK;
 }
 

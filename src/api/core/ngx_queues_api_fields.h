@@ -94,7 +94,10 @@ struct ngx_queues_api_input_s {
 extern const ngx_queues_api_policy_t  ngx_queues_api_strict;
 
 
-/* Parses the body.  If it is optional, an empty one is "{}". */
+/*
+ * Parses the body.  If it is optional, an empty one is "{}", and in the Queues
+ * API so is null.
+ */
 ngx_int_t ngx_queues_api_parse_body(ngx_queues_api_t *api,
     const ngx_queues_api_policy_t *policy, ngx_uint_t optional,
     ngx_queues_api_input_t *body);
