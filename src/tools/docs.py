@@ -92,7 +92,10 @@ def plain_setting_names() -> dict[str, dict[str, str]]:
 
 @functools.cache
 def read_openapi(source: str) -> Any:
-    """Inlines each $ref. The keys beside it take precedence."""
+    """Inlines each $ref. The keys beside it take precedence.
+
+    allOf keeps only the inherited schemas. Its last entry has the own fields.
+    """
     document = yaml.safe_load(Path(source).read_text("utf-8"))
 
     def inline(node: Any) -> Any:
@@ -103,6 +106,9 @@ def read_openapi(source: str) -> Any:
         if "$ref" in node:
             section, name = node["$ref"].split("/")[2:]
             node = document["components"][section][name] | node
+        if "allOf" in node:
+            *bases, own = node["allOf"]
+            node = node | own | {"allOf": bases}
         return {key: inline(value) for key, value in node.items()}
 
     return inline(document)
@@ -213,7 +219,7 @@ def read_only(source: str, path: str) -> Rows:
 def values(source: str, path: str) -> Rows:
     field = find_schema(source, path)
     yield [code(path.split(".")[-1]), "Meaning"]
-    for value in field["enum"]:
+    for value in field.get("enum") or field["x-extensible-enum"]:
         yield [code(value), field["x-enumDescriptions"][value]]
 
 

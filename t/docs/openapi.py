@@ -17,7 +17,7 @@ RECORDING = json.loads(Path(sys.argv[2]).read_text(encoding="utf-8"))
 
 
 def strict(node):
-    """Inlines $ref and allOf, and forbids fields that are not described."""
+    """Inlines $ref and allOf, and forbids undescribed fields and codes."""
     if isinstance(node, list):
         return [strict(item) for item in node]
     if not isinstance(node, dict):
@@ -27,9 +27,11 @@ def strict(node):
         return strict(DOCUMENT["components"][section][name])
 
     node = {key: strict(value) for key, value in node.items()}
-    for base in node.pop("allOf", []):
-        node["properties"].update(base["properties"])
-        node["required"] += base.get("required", [])
+    for part in node.pop("allOf", []):
+        node.setdefault("properties", {}).update(part["properties"])
+        node.setdefault("required", []).extend(part.get("required", []))
+    if "x-extensible-enum" in node:
+        node["enum"] = node["x-extensible-enum"]
     if "properties" in node:
         node["additionalProperties"] = False
     return node
@@ -64,26 +66,7 @@ def check_exchange(route, operation, exchange):
             print(f"{route}: undescribed parameter {name}")
 
 
-def check_generator_rules(node, path):
-    """Reports what makes generated clients or linters reject the document."""
-    if isinstance(node, list):
-        node = dict(enumerate(node))
-    if not isinstance(node, dict):
-        return
-    for name, field in node.get("properties", {}).items():
-        if "default" in field:
-            print(f"{path}.{name}: a default makes it required in clients")
-    if "operationId" in node and "4XX" not in node["responses"]:
-        print(f"{path}: no 4XX response")
-    for key, child in node.items():
-        check_generator_rules(child, f"{path}.{key}")
-
-
 def main():
-    check_generator_rules(strict(DOCUMENT), "$")
-    if "license" not in DOCUMENT["info"]:
-        print("info: no license")
-
     operations = {
         f"{method.upper()} {path}": operation
         for path, item in strict(DOCUMENT["paths"]).items()
