@@ -17,9 +17,13 @@ use Exporter 'import';
 use File::Basename 'dirname';
 use File::Path qw/make_path remove_tree/;
 
-use NgxQueues::Process qw/spawn reap slurp/;
+use NgxQueues::Process qw/spawn reap slurp temp_dir/;
 
-our @EXPORT_OK = qw/maven_build go_build python_env/;
+our @EXPORT_OK = qw/maven_build go_build python_env output_of @JAVA/;
+
+# These options reduce the CPU time of a short run.
+
+our @JAVA = qw/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC/;
 
 my $top = $NgxQueues::Process::top;
 
@@ -53,6 +57,18 @@ sub python_env {
     run_in($dir, qw{venv/bin/pip install --disable-pip-version-check -r requirements.txt});
 
     return "$dir/venv/bin/python";
+}
+
+
+# Runs a program to its end. If it fails, its output ends with its wait status.
+
+sub output_of {
+    my @command = @_;
+
+    my $out = temp_dir() . '/out';
+    my $status = reap(spawn({ out => $out }, @command), 300, $out) // 'unknown';
+
+    return slurp($out) . ($status ? "wait status $status\n" : '');
 }
 
 
