@@ -96,6 +96,8 @@ sub run_workload {
     my $result = read_result($driver);
     my @latencies = @{ $result->{latencies} };
 
+    note("$server->{name} repeated $result->{repeats} deliveries in \"${\ ($workload->{title} // 'warm-up')}\".")
+        if $result->{repeats};
     sleep $SETTLING;
 
     return { cpu => 1e6 * (cpu_seconds(@{ $server->{pids} }) - $before) / @latencies,

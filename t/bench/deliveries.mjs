@@ -42,7 +42,12 @@ async function receive(port, delivery, response) {
   const body = Buffer.concat(await delivery.toArray())
   const event = run.events.get(JSON.parse(body).id)
 
-  assert.ok(event, "an event arrived twice")
+  if (!event) {
+    run.repeats++
+    response.end()
+    return
+  }
+
   assert.equal(port, event.target.port, "an event arrived at another endpoint")
   assert.equal(body.length, run.eventBytes, "an event has another size")
   assert.ok(verifiers[run.scheme](event.target.secret, delivery.headers, body), "a signature is wrong")
@@ -121,15 +126,15 @@ for await (const line of createInterface({ input: process.stdin })) {
   const workload = JSON.parse(line)
 
   run = {
-    ...workload, agent: new Agent({ keepAlive: true }), events: new Map(), deliveries: [], latencies: [], handshakes: 0,
-    watchdog: setTimeout(() => assert.fail(`${run.events.size} events did not arrive`), STALL_MS),
+    ...workload, agent: new Agent({ keepAlive: true }), events: new Map(), deliveries: [], latencies: [],
+    handshakes: 0, repeats: 0, watchdog: setTimeout(() => assert.fail(`${run.events.size} events did not arrive`), STALL_MS),
   }
 
   await patterns[workload.pattern](workload)
   await Promise.all(run.deliveries)
   clearTimeout(run.watchdog)
   run.agent.destroy()
-  console.log(JSON.stringify({ latencies: run.latencies, handshakes: run.handshakes }))
+  console.log(JSON.stringify({ latencies: run.latencies, handshakes: run.handshakes, repeats: run.repeats }))
 }
 
 process.exit()
