@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# If an operation's body is optional, null is the same as none. Generated Go clients send it.
+# Generated Go clients send null if they have no body. It must not select every message.
 
 use strict;
 use warnings;
@@ -29,11 +29,13 @@ my $id = expect($client->post("$project/subscriptions",
     { queueId => 'jobs', target => { url => 'https://hooks.example.com/' } }), 201)->{subscription};
 
 is(post_null("$project/$_")->{status}, 200, s/$id/ID/r)
-    for qw{queues/jobs/redrive queues/jobs/messages/run-now gates/app/pause},
-        "subscriptions/$id/rotate-secret";
+    for 'gates/app/pause', "subscriptions/$id/rotate-secret";
 
-is(post_null($_)->{json}{message}, 'The body must be a JSON object.', "$_ needs a body")
-    for "$project/queues", $queue->path('/messages'), '/v1/receipts/ack';
+is(post_null($_)->{json}{message}, 'The body must be a JSON object.', "$_ rejects it")
+    for "$project/queues", '/v1/receipts/ack', map { $queue->path($_) } qw{/messages /redrive /messages/run-now};
+
+is($client->patch("$project/$_", 'null')->{status}, 400, 'so does the update of ' . s/$id/ID/r)
+    for 'queues/jobs', "subscriptions/$id";
 
 is(post_null($queue->path('/messages/delete'))->{status}, 400, 'a delete still needs ids or keys');
 

@@ -22,11 +22,7 @@ ngx_queues_api_parse_body(ngx_queues_api_t *api,
         return NGX_ERROR;
     }
 
-    /* OpenAPI Generator's Go client sends null if it has no body */
-
-    if (optional && policy == &ngx_queues_api_strict
-        && ngx_queues_api_absent(body))
-    {
+    if (optional == NGX_QUEUES_API_OR_NULL && ngx_queues_api_absent(body)) {
         return ngx_queues_base_json_parse(&empty, &body->value, &reason);
     }
 

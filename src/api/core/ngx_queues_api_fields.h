@@ -95,9 +95,13 @@ extern const ngx_queues_api_policy_t  ngx_queues_api_strict;
 
 
 /*
- * Parses the body.  If it is optional, an empty one is "{}", and in the Queues
- * API so is null.
+ * A value of "optional" that also accepts null, which OpenAPI Generator's Go
+ * client sends if it has no body.  It is not for an operation whose empty body
+ * selects every message, because a client's mistake often yields null too.
  */
+#define NGX_QUEUES_API_OR_NULL  2
+
+/* Parses the body.  If it is optional, an empty one is "{}". */
 ngx_int_t ngx_queues_api_parse_body(ngx_queues_api_t *api,
     const ngx_queues_api_policy_t *policy, ngx_uint_t optional,
     ngx_queues_api_input_t *body);

@@ -212,7 +212,8 @@ ngx_queues_api_gate_change(ngx_queues_api_t *api)
     if (ngx_queues_api_gate_name(api, &args.name) != NGX_OK
         || ngx_queues_api_gate_no_query(api) != NGX_OK
         || ngx_queues_api_read_body(api, &ngx_queues_api_strict,
-                                    change != &ngx_queues_api_gate_update,
+                                    change == &ngx_queues_api_gate_update
+                                    ? 0 : NGX_QUEUES_API_OR_NULL,
                                     change->fields, &args)
            != NGX_OK)
     {

@@ -394,7 +394,8 @@ ngx_queues_api_receive(ngx_queues_api_t *api)
     ctx->receive.wait = -1;
     ctx->receive.visibility = -1;
 
-    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1,
+    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict,
+                                 NGX_QUEUES_API_OR_NULL,
                                  ngx_queues_api_receive_fields, ctx)
         != NGX_OK)
     {

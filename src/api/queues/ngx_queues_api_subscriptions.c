@@ -459,8 +459,8 @@ ngx_queues_api_rotate(ngx_queues_api_t *api)
     rotation = ngx_queues_api_context(api, sizeof(ngx_queues_api_rotation_t));
 
     if (rotation
-        && ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1, fields,
-                                    rotation)
+        && ngx_queues_api_read_body(api, &ngx_queues_api_strict,
+                                    NGX_QUEUES_API_OR_NULL, fields, rotation)
            == NGX_OK)
     {
         ngx_queues_api_invoke(api, ngx_queues_store_subscription_get, &api->sub,
