@@ -19,7 +19,7 @@ use NgxQueues::Docs 'block';
 use NgxQueues::Process qw/spawn reap slurp spurt temp_dir/;
 use NgxQueues::Server;
 use NgxQueues::Sqs;
-use NgxQueues::Toolchains qw/maven_build go_build python_env/;
+use NgxQueues::Toolchains qw/maven_build go_build python_env @JAVA/;
 use NgxQueues::Wait;
 
 my $PAGE = 'docs/compatible/sqs.md';
@@ -57,7 +57,7 @@ import (
 )
 END
 
-my @java = (qw/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp/, maven_build(
+my @java = (@JAVA, '-cp', maven_build(
     't/interop/sqs/java', "$settings/Settings.java" => 'src/main/java/interop/Settings.java'));
 my $go = go_build('t/interop/sqs/go', "$settings/settings.go" => 'worker/settings.go');
 my $python = python_env('t/interop/sqs/python');
@@ -226,6 +226,8 @@ sub failed_polls {
     $server->reload(drained => 60);
     eventually('polls fail while Redis is down',
                sub { substr($server->access_log, $offset) =~ /" 503 / });
+    eventually('the worker logs that', sub { slurp("$dir/work") =~ /A poll of the queue \S+ failed/ })
+        if $worker->{name} eq 'Celery';
     start_redis();
     send_jobs($_, "after-outage-$_") for @QUEUES;
 

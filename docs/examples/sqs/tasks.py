@@ -1,6 +1,9 @@
 """A Celery task that fails once. Run this file to enqueue it."""
 
+import logging
 import os
+import time
+from typing import Any
 from urllib.parse import urlsplit
 
 from celery import Celery, Task
@@ -21,9 +24,16 @@ app.conf.worker_prefetch_multiplier = 1
 # Workaround for Celery 5.7: Kombu turns a failed poll into an empty list, but
 # then expects a dict, and the worker stops.
 on_messages = Channel._on_messages_ready
-Channel._on_messages_ready = lambda channel, url, name, result: on_messages(
-    channel, url, name, result or {}
-)
+
+
+def on_poll(channel: Any, url: str, name: str, result: Any) -> Any:
+    if result == []:
+        logging.warning("A poll of the queue %s failed", name)
+        time.sleep(1)
+    return on_messages(channel, url, name, result or {})
+
+
+Channel._on_messages_ready = on_poll
 
 
 @app.task(bind=True)  # type: ignore
