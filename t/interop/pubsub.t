@@ -25,7 +25,7 @@ use NgxQueues::Docs 'block';
 use NgxQueues::Jwt;
 use NgxQueues::Process qw/spawn reap slurp spurt temp_dir/;
 use NgxQueues::Pubsub;
-use NgxQueues::Toolchains qw/maven_build go_build python_env/;
+use NgxQueues::Toolchains qw/maven_build go_build python_env @JAVA/;
 use NgxQueues::Wait;
 
 my $page = 'docs/compatible/pubsub-grpc.md';
@@ -116,7 +116,7 @@ sub java {
 
     die "keytool failed\n" if reap($keytool, 60) // 1;
 
-    return qw/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC/, "-Duser.home=$dir",
+    return @JAVA, "-Duser.home=$dir",
            "-Djavax.net.ssl.trustStore=$dir/trusted", '-Djavax.net.ssl.trustStorePassword=changeit',
            -cp => $classpath, "com.example.$class";
 }
@@ -133,7 +133,7 @@ sub start_worker {
     }));
 
     my %env = (
-        PATH => $ENV{PATH}, HOME => $dir, API_KEY => $server->key, PUBSUB_HOST => host(),
+        PATH => $ENV{PATH}, HOME => $dir, QUEUES_KEY => $server->key, PUBSUB_HOST => host(),
         SSL_CERT_FILE => $server->ca, GRPC_DEFAULT_SSL_ROOTS_FILE_PATH => $server->ca,
         NO_GCE_CHECK => 'true', GCE_METADATA_HOST => '127.0.0.1:' . $google->sockport,
         GOOGLE_APPLICATION_CREDENTIALS => "$dir/google.json", GOOGLE_CLOUD_PROJECT => 'other',

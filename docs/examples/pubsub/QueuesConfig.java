@@ -16,7 +16,7 @@ class QueuesConfig {
     @Bean({"publisherTransportChannelProvider", "subscriberTransportChannelProvider"})
     TransportChannelProvider queuesChannel(
             @Value("${spring.cloud.gcp.pubsub.emulator-host}") String host,
-            @Value("${API_KEY}") String key) {
+            @Value("${QUEUES_KEY}") String key) {
         return SubscriberStubSettings.defaultGrpcTransportProviderBuilder()
                 .setEndpoint(host)
                 .setHeaderProvider(FixedHeaderProvider.create("authorization", "Bearer " + key))

@@ -11,7 +11,7 @@ TOPIC = "projects/shop/topics/jobs"
 SUBSCRIPTION = "projects/shop/subscriptions/jobs"
 
 settings = {
-    "credentials": Credentials(os.environ["API_KEY"]),
+    "credentials": Credentials(os.environ["QUEUES_KEY"]),
     "client_options": {"api_endpoint": os.environ["PUBSUB_HOST"]},
 }
 ordering = pubsub_v1.types.PublisherOptions(enable_message_ordering=True)

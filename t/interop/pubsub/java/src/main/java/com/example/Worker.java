@@ -22,7 +22,7 @@ public final class Worker {
     public static void main(String[] args) throws IOException {
         String host = System.getenv("PUBSUB_HOST");
         CredentialsProvider credentials = FixedCredentialsProvider.create(
-                OAuth2Credentials.create(new AccessToken(System.getenv("API_KEY"), null)));
+                OAuth2Credentials.create(new AccessToken(System.getenv("QUEUES_KEY"), null)));
 
         try (var topics = TopicAdminClient.create(TopicAdminSettings.newBuilder()
                     .setEndpoint(host).setCredentialsProvider(credentials).build());
