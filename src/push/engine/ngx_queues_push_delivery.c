@@ -243,8 +243,10 @@ ngx_queues_push_delivery_begun(void *data)
     if (d->job) {
         d->job->connecting--;
 
-        if (d->job->turn_start == 0) {
-            d->job->turn_start = ngx_current_msec;
+        if (d->job->turn_end == 0) {
+            d->job->turn_end = ngx_current_msec
+                               + ngx_min(ngx_current_msec - d->since,
+                                         NGX_QUEUES_PUSH_TURN_MAX);
         }
 
         ngx_queues_push_line_run();

@@ -13,7 +13,6 @@
 #define NGX_QUEUES_PUSH_RESERVE  8       /* this part of the slots */
 #define NGX_QUEUES_PUSH_CONNECTING  2    /* at once, before an answer */
 #define NGX_QUEUES_PUSH_HANGS    5000    /* ms: an attempt that takes longer */
-#define NGX_QUEUES_PUSH_TURN     100     /* ms: see ngx_queues_push_slots.h */
 
 
 typedef struct {
@@ -29,6 +28,7 @@ static void ngx_queues_push_line_serve(ngx_queues_push_line_e place);
 static ngx_uint_t ngx_queues_push_slow_share_is_full(void);
 static ngx_uint_t ngx_queues_push_job_may(ngx_queues_push_job_t *job);
 static ngx_uint_t ngx_queues_push_job_hangs(ngx_queues_push_job_t *job);
+static ngx_uint_t ngx_queues_push_job_must_yield(ngx_queues_push_job_t *job);
 
 
 static ngx_queues_push_lines_t  ngx_queues_push_lines;
@@ -380,19 +380,9 @@ ngx_queues_push_job_pause(ngx_queues_push_job_t *job)
 ngx_uint_t
 ngx_queues_push_line_first(ngx_queues_push_job_t *job)
 {
-    ngx_uint_t                waiting;
-    ngx_queues_push_lines_t  *l;
-
-    l = &ngx_queues_push_lines;
-
     ngx_queues_push_job_line(job);
 
-    waiting = l->n[NGX_QUEUES_PUSH_WOKEN] + l->n[NGX_QUEUES_PUSH_BRISK]
-              + l->n[NGX_QUEUES_PUSH_SLOW];
-
-    if (!job->waiting || job->probe
-        || (waiting > 1
-            && ngx_current_msec - job->turn_start >= NGX_QUEUES_PUSH_TURN)
+    if (!job->waiting || job->probe || ngx_queues_push_job_must_yield(job)
         || !ngx_queues_push_job_may(job))
     {
         return 0;
@@ -401,4 +391,22 @@ ngx_queues_push_line_first(ngx_queues_push_job_t *job)
     ngx_queues_push_job_leave(job);
 
     return 1;
+}
+
+
+/* The job is in a line itself. */
+
+static ngx_uint_t
+ngx_queues_push_job_must_yield(ngx_queues_push_job_t *job)
+{
+    ngx_uint_t  *n;
+
+    n = ngx_queues_push_lines.n;
+
+    if ((ngx_msec_int_t) (job->turn_end - ngx_current_msec) > 0) {
+        return n[NGX_QUEUES_PUSH_WOKEN] > (job->place == NGX_QUEUES_PUSH_WOKEN);
+    }
+
+    return n[NGX_QUEUES_PUSH_WOKEN] + n[NGX_QUEUES_PUSH_BRISK]
+           + n[NGX_QUEUES_PUSH_SLOW] > 1;
 }

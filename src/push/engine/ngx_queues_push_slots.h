@@ -19,11 +19,12 @@
  *
  * If subscriptions wait for slots:
  *
- * - One that gets a slot keeps it for further batches until 100 ms after it has
- *   connected.  With one batch per turn, its connection would leave the pool
- *   before its next turn, and each delivery would need a handshake.
+ * - One that had to connect keeps its slot for as long again, at most 100 ms.
+ *   With one batch per turn, its connection would leave the pool before its
+ *   next turn, and each delivery would need a handshake.  A longer turn would
+ *   take the slots from slower endpoints.
  * - Free slots go alternately to a backlog and to a subscription that was idle,
- *   so a lone event does not wait for the turns of all backlogs.
+ *   which also ends a turn.  So a lone event does not wait for all backlogs.
  */
 
 #ifndef _NGX_QUEUES_PUSH_SLOTS_H_INCLUDED_
@@ -36,6 +37,8 @@
 
 /* ms without a response from its endpoint, after which an attempt is stalled */
 #define NGX_QUEUES_PUSH_STALL  1000
+
+#define NGX_QUEUES_PUSH_TURN_MAX  100    /* ms */
 
 #define ngx_queues_push_job_is_silent(job)                                    \
     (ngx_current_msec - (job)->responded_at >= NGX_QUEUES_PUSH_STALL)
