@@ -164,7 +164,7 @@ sub markdown {
 
     my $text = join '', map { '| ' . join(' | ', @$_) . " |\n" } @rows;
 
-    1 while $text =~ s/(\d)(\d{3})\b/$1,$2/;       # thousands separators
+    1 while $text =~ s/\b(\d+)(\d{3})\b/$1,$2/;    # thousands separators
 
     return $text;
 }
