@@ -31,6 +31,16 @@ is_deeply([/accept (\S+) .* or (\S+) in batches/], \@rates, 'sends per second') 
 is_deeply([$summary =~ /one sender reaches (\S+) .* senders (\S+)\./],
           [$page =~ /^\| Jobs of 200 bytes, \d+ senders? \| (\S+)/mg], "the deployment guide's rates");
 
+my ($cpu) = $page =~ /^\| \*\*CPU per delivered event.*\n((?:\| [^*].*\n){3})/m;
+my @shares = map {
+    my (undef, undef, $own, undef, @peers) = map { tr/, //dr } split /\|/;
+
+    sprintf '%.0f', 100 * $own / min(@peers);
+} split /\n/, $cpu;
+
+is_deeply([/signed push takes (\d+)% to (\d+)%/], [min(@shares), max(@shares)], 'beside webhook servers')
+    for $summary, $page, slurp("$top/docs/comparison.md");
+
 ($_) = /^## The packages\n(.*?)^#/ms for $benchmarks, $page;
 
 is_deeply([$summary =~ /([\d.]+) times/g],
