@@ -160,7 +160,10 @@ subtest 'an endpoint that never finishes a handshake' => sub {
     cmp_ok(max(map { scalar(() = /worker cycle/g) } @pauses), '<=', 33,
            'a pause has at most 32 iterations, and a connect one');
     is_deeply([uniq map { /epoll timer: (\S+)/g } @pauses], [0], 'in which nginx never sleeps');
-    $s->delete;
+
+    # nginx would log the end of @peers as failed handshakes.
+
+    ok(remove($s), 'a delete ends them');
 };
 
 $p->finish;
