@@ -25,7 +25,7 @@ local STEP_PAUSE = 10           -- ms
 local STOPPED, STOPPED_TTL = 'stopped', '30000'
 local START = '-'
 
--- A queue is new if it was created this many ms before its first pass was due.
+-- A queue is new if it was unused until this many ms before its first pass was due.
 -- One minute is the step itself, and the other allows for late maintenance.
 local NEW_QUEUE_AGE = 2 * MINUTE
 

@@ -291,19 +291,28 @@ local function new_state(queue, minute, totals, visible, in_flight, delayed,
 end
 
 
--- Returns the sample of a queue at its creation, if that was at since or later.
-local function state_at_creation(queue, since, minute)
+-- The latest time (ms) that is known to precede all of a queue's traffic.
+local function unused_until(queue, now)
     local created = (tonumber(call('HGET', queue.settings, 'ct')) or 0) * 1000
+    local counts = Estimate.counts(queue, now)
+    local has_all = counts.oldest_age >= 0 and counts.sent == counts.visible + counts.in_flight
 
-    return created >= since
-           and new_state(queue, min(floor(created / History.MINUTE), minute),
+    return max(created, has_all and now - counts.oldest_age * 1000 or 0)
+end
+
+
+-- Returns the sample of a queue before its traffic, if that began at since or later.
+local function state_before_use(queue, since, now)
+    local began = unused_until(queue, now)
+
+    return began >= since
+           and new_state(queue, floor(min(began, now - History.MINUTE) / History.MINUTE),
                          { sent = 0, acknowledged = 0, dead_lettered = 0,
                            failed_attempts = 0 }, 0, 0, 0, 0)
 end
 
 
-local function start(queue, key, state, new_since)
-    local origin = state_at_creation(queue, new_since, state.minute - 1)
+local function start(key, origin, state)
     local recent = origin and advance(origin, state) or ''
 
     call('UNLINK', key)                 -- it may be damaged
@@ -314,7 +323,7 @@ end
 
 
 -- Samples a queue, at most once a minute.  Without a history, a queue that was
--- created at new_since (ms) or later counts from zero, and may_start() decides
+-- unused until new_since (ms) counts from zero, and may_start() decides
 -- whether it gets one.  Returns whether the queue has changed recently.
 function History.sample(queue, now, new_since, may_start)
     local key, minute = Keys.history(queue), floor(now / History.MINUTE)
@@ -343,7 +352,7 @@ function History.sample(queue, now, new_since, may_start)
             return false
         end
 
-        start(queue, key, state, new_since)
+        start(key, state_before_use(queue, new_since, now), state)
 
         return true
     end

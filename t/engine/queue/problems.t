@@ -105,6 +105,16 @@ sub scenario {
     return;
 }
 
+scenario 'the first job of an older queue fails before its first sample' => sub {
+    minutes(10);
+    add(1);
+    fail_next($_) for 0, 0, 60;
+    is(codes(), 'jobs_failing', 'three failures');
+    minutes(2);
+    fail_next(7200);
+    is(codes(), 'jobs_failing', 'they still count beside the fourth');
+};
+
 scenario 'three failures and no success' => sub {
     is(codes(), '', 'an empty queue');
     fail_jobs(2);

@@ -186,6 +186,19 @@ scenario 'older queues and downtime' => sub {
     is(latest($queue, 3600), '22 0 0 73 0 0', 'the hour includes them');
 };
 
+scenario 'an older queue counts from zero only if all its messages are new' => sub {
+    my ($unused, $used) = map { create($_) } qw/unused used/;
+
+    put($used, '', 'old');
+    consume_one($used, \&take);
+    advance(600);
+    put($_, '', 1 .. 3) for $unused, $used;
+    used();
+    minutes(1);
+    is_deeply([counts_of($unused)], ['3 0 0 3 0 0'], 'its first messages make a point');
+    is_deeply([counts_of($used)], [], 'earlier traffic does not look recent');
+};
+
 scenario 'a lost state hash lowers the totals' => sub {
     my $queue = create('lost', kind => 'fifo');
 
