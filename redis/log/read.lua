@@ -5,12 +5,14 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, LogDead = require('lib.report'), require('log.dead')
 local Gap, Ids = require('log.gap'), require('log.ids')
 local Lane, Log = require('log.lane'), require('log.log')
+local LogFilter = require('log.filter')
 local call, format, sub = redis.call, string.format, string.sub
 local max, min = math.max, math.min
 
 local PAGE = 1000           -- messages that are read in a call
 local LANES = 100           -- lanes
 local QUEUES = 50           -- queues
+local NAMES = 1000          -- among which those are selected
 local GROUPS = 100          -- groups that are told
 local MARKS = 100           -- blocks of a lane
 
@@ -212,24 +214,15 @@ local function lanes_of(queues, name, from)
 end
 
 
--- The queues that are meant: one by its name, or the first ones that have
--- the labels.
-local function queues_of(c, name, space, task)
-    if name ~= '' then
-        return { (Log.by_name(c, name)) }
-    end
+-- The first queues that match all filters.  One that is requested by name fails
+-- if its format is unknown.
+local function queues_of(c, args)
+    local names = LogFilter.names(c.root, { after = '', name = args.name, task = args.task,
+                                            namespace = args.namespace }, NAMES)
+    local open, list = args.name ~= '' and Log.by_name or Log.listed, {}
 
-    local key = space ~= '' and Log.of_space(c.root, space)
-                or task ~= '' and Log.of_task(c.root, task)
-                or Log.listing(c.root)
-    local names, list = call('ZRANGE', key, '0', Lib.text(QUEUES - 1)), {}
-    local both = space ~= '' and task ~= ''
-                 and Lib.call_with('ZMSCORE', Log.of_task(c.root, task), names)
-
-    for i = 1, #names do
-        if not both or both[i] then
-            list[#list + 1] = Log.listed(c, names[i])
-        end
+    for i = 1, min(#names, QUEUES) do
+        list[#list + 1] = open(c, names[i])
     end
 
     return list
@@ -303,7 +296,7 @@ function LogRead.log_messages(root, args)
     local c, from, to = Log.call(root), max(0, args.from), args.to
     local offset, limit = max(0, args.offset), max(1, min(200, args.limit))
     local b, out = { left = PAGE, bytes = 0, list = {} }, {}
-    local queues = queues_of(c, args.name, args.namespace, args.task)
+    local queues = queues_of(c, args)
 
     for _, lane in ipairs(lanes_of(queues, args.partition_name, from)) do
         if b.left <= 0 or b.bytes >= Lib.BYTES then

@@ -41,6 +41,9 @@ is(ids($q->get('messages', queue => 'a', limit => 2, offset => 1)), 't3 t2',
 is(ids($q->get('messages', ns => 'n')), 'u', 'of a namespace');
 is(ids($q->get('messages', namespace => 'n', task => 'b')), 'u', 'and a task');
 is(ids($q->get('messages', task => 'none')), '', 'of none');
+is(ids($q->get('messages', queue => 'n.b', namespace => 'n', task => 'b')), 'u', 'all three match');
+is(ids($q->get('messages', queue => 'n.b', $_ => 'other')), '', "the queue has another $_")
+    for qw/namespace task/;
 is(ids($q->get('messages', queue => 'a', partition => 'none')), '',
    'of a partition that there is not');
 is(ids($q->get('messages', queue => 'a', from => '2100-01-01T00:00:00Z')), '',
@@ -49,6 +52,11 @@ is(ids($q->get('messages', queue => 'a', to => '2020-01-01T00:00:00Z',
                from => '2019-01-01')), '', 'to');
 is($q->get('messages', from => 'x')->{status}, 400, 'no time');
 is(scalar @{ $q->get('messages')->{json}{messages} }, 5, 'of all');
+
+$q->push("wide.a$_", { transactionId => 'early', payload => 1 }) for 1 .. 51;
+$q->push('wide.z', { transactionId => 'late', payload => 1 });
+is(ids($q->get('messages', namespace => 'wide', task => 'z')), 'late', 'a task after 50 others of its namespace');
+is(scalar @{ $q->get('messages', namespace => 'wide')->{json}{messages} }, 50, 'at most 50 queues are read');
 
 # what becomes of them
 
