@@ -215,3 +215,35 @@ overlaps the directory of a cache
 --- error_log
 [emerg]
 overlaps the directory of "queues_backlog_path"
+
+
+
+=== TEST 15: queues_spool: a location without the spool reports that of its project
+--- http_config
+    $TEST_NGINX_INBOX
+    queues_spool $TEST_NGINX_DIR/reported min_free=1000000g;
+--- config
+    location /api/v1/ { queues_queen_api acme/shop; }
+    location /api/v1/system/ { queues_queen_api acme/shop; queues_spool off; }
+--- request eval
+[$::push, 'GET /api/v1/system/maintenance']
+--- error_code eval
+[503, 200]
+--- response_body_like eval
+['Redis is full', '"bufferHealthy":false']
+
+
+
+=== TEST 16: queues_spool: a project without a spool has a healthy one
+--- http_config
+    $TEST_NGINX_INBOX
+    queues_spool $TEST_NGINX_DIR/unreported min_free=1000000g;
+--- config
+    location /api/v1/ { queues_queen_api acme/shop; }
+    location /api/v1/system/ { queues_queen_api acme/other; queues_spool off; }
+--- request eval
+[$::push, 'GET /api/v1/system/maintenance']
+--- error_code eval
+[503, 200]
+--- response_body_like eval
+['Redis is full', '"bufferHealthy":true']

@@ -19,13 +19,13 @@ ngx_queues_api_queen_switched(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result)
 {
     ngx_queues_log_paused_t *paused = result->reply;
-    ngx_queues_spool_folder_t *folder = ngx_queues_api_queen_spool(api);
-    ngx_uint_t is_healthy = !(folder && ngx_queues_spool_is_failing());
 
+    ngx_uint_t                 has_spool, is_healthy;
     ngx_queues_json_t          out;
     ngx_queues_spool_status_t  spool;
 
-    ngx_queues_spool_logs_status(api->op->note->names, &spool);
+    has_spool = ngx_queues_spool_logs_status(api->op->note->names, &spool);
+    is_healthy = !(has_spool && ngx_queues_spool_is_failing());
 
     ngx_queues_api_begin(api, &out, 0);
 

@@ -95,8 +95,11 @@ ngx_int_t ngx_queues_spool_await(ngx_queues_spool_folder_t *folder,
     ngx_queues_store_done_pt done, void *data);
 
 
-/* Of the logs of an organization and a project; zeros if they have no folder. */
-void ngx_queues_spool_logs_status(ngx_str_t *names,
+/*
+ * Of the logs of an organization and a project.  Returns whether they have a
+ * folder.  If not, the status is all zeros.
+ */
+ngx_uint_t ngx_queues_spool_logs_status(ngx_str_t *names,
     ngx_queues_spool_status_t *status);
 
 /* Visits each folder whose contents are known. */

@@ -201,7 +201,7 @@ ngx_queues_spool_summarize(ngx_queues_spool_state_t *state,
 }
 
 
-void
+ngx_uint_t
 ngx_queues_spool_logs_status(ngx_str_t *names,
     ngx_queues_spool_status_t *status)
 {
@@ -212,7 +212,7 @@ ngx_queues_spool_logs_status(ngx_str_t *names,
     ngx_memzero(status, sizeof(ngx_queues_spool_status_t));
 
     if (ngx_queues_spool == NULL) {
-        return;
+        return 0;
     }
 
     name.len = ngx_snprintf(buf, NAME_MAX, "%V.%V", &names[0], &names[1]) - buf;
@@ -220,9 +220,11 @@ ngx_queues_spool_logs_status(ngx_str_t *names,
     for (folder = ngx_queues_spool->folders; folder; folder = folder->next) {
         if (ngx_queues_text_equal(&folder->name, &name)) {
             ngx_queues_spool_summarize(folder->state, status);
-            return;
+            return 1;
         }
     }
+
+    return 0;
 }
 
 
