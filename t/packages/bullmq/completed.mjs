@@ -3,6 +3,7 @@
 import assert from "node:assert/strict"
 import { randomUUID } from "node:crypto"
 import { it } from "node:test"
+import { times } from "../node/helpers.mjs"
 import { KEEP_COMPLETED, event, pick, proxied, runOne, setUp, warnings } from "./helpers.mjs"
 
 const defaults = KEEP_COMPLETED
@@ -50,6 +51,24 @@ for (const [title, options, lookUp, expected] of [
     const job = await runOne(context, "completed", { removeOnComplete: true })
     for (let calls = 0; calls < 2; calls++) await lookUp(context.queue, job)
     assert.equal(warnings(new RegExp(`${context.name}: .* not found.* finishedRetentionSeconds`)), expected)
+  })
+}
+
+for (const [title, options] of [["drops", {}], ["keeps", { defaults }]]) {
+  it(`a queue that ${title} completed jobs is checked once, however many ids are missing`, async (test) => {
+    const context = setUp(test, undefined, options)
+    const { id } = await runOne(context, "completed", { removeOnComplete: true })
+    let requests = 0
+    const queue = await proxied(context.open, /^GET .*queues\/[^/]+$/, (request, forward) => {
+      requests++
+      return forward()
+    })
+    const countRequests = async () => {
+      requests = 0
+      await Promise.all(times(5, () => queue.getJob(id)))
+      return requests
+    }
+    assert.equal(await countRequests() - await countRequests(), 1)
   })
 }
 

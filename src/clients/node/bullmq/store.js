@@ -46,6 +46,7 @@ const copyOf = ({ body, attributes }) => ({
 class Store {
   // A switch that was copied without these defaults relies on removeOnComplete being ignored.
   #appliesRemoveOnComplete = Boolean(settings["*"])
+  #hasCheckedRetention = false
   #sender
   #sequence = randomUUID()
   /** @type {Map<string, { error: unknown, at: number }>} The latest of each sequence. */
@@ -171,7 +172,13 @@ class Store {
 
   /** BullMQ keeps completed jobs by default, and applications poll for them. @param {string} id */
   async explainMissing(id) {
-    if (!isGenerated(id) || (await this.request("GET")).finishedRetentionSeconds) return
+    if (!isGenerated(id) || this.#hasCheckedRetention) return
+    this.#hasCheckedRetention = true
+    const queue = await this.request("GET").catch((error) => {
+      this.#hasCheckedRetention = false
+      throw error
+    })
+    if (queue.finishedRetentionSeconds) return
     warnOnce(`queue ${this.remote.name}: a job was not found; only a standard queue with the setting finishedRetentionSeconds keeps completed jobs`)
   }
 
