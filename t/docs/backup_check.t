@@ -12,6 +12,7 @@ use Test::More;
 
 use NgxQueues::Process qw/reap slurp spawn spurt temp_dir/;
 use NgxQueues::RedisServer;
+use NgxQueues::Wait;
 
 my $script = "$NgxQueues::Process::top/docs/examples/systemd/queues-backup";
 my $dir = temp_dir();
@@ -93,5 +94,18 @@ $redis->command('SWAPDB', 0, 3);
 is_rejected(qr/is not an accessible directory/, 'no directory, and another database');
 
 like(backup(REDIS_DATABASES => '0 1'), qr/^0 /, 'REDIS_DATABASES limits the check');
+
+# A directory in the snapshot's place makes it fail.
+
+my $snapshot = join '/', map { $redis->command('CONFIG', 'GET', $_)->[1] } qw/dir dbfilename/;
+
+unlink $snapshot;
+mkdir $snapshot or die "$snapshot: $!\n";
+$redis->command('CONFIG', 'SET', save => '3600 1');
+$redis->command('BGSAVE');
+wait_for { $redis->command('INFO', 'persistence') =~ /rdb_last_bgsave_status:err/ };
+rmdir $snapshot;
+
+like(backup(REDIS_DATABASES => 0), qr/^0 /, 'a Redis whose last snapshot failed is saved');
 
 done_testing;
