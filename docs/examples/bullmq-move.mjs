@@ -18,6 +18,7 @@ const LONGER_THAN_MD5 = /^[\da-f]{33,}$/
 /** Older versions of BullMQ ignore the option `url`, and would read the Redis on localhost. @param {string} url */
 function connectionTo(url) {
   if (url.startsWith("/")) return { path: url }
+  if (/^[^/]+:\d+(\/\d+)?$/.test(url)) url = `redis://${url}` // ioredis also accepts HOST:PORT
   if (!/^rediss?:/.test(url) || !URL.canParse(url)) throw new Error("set REDIS_URL to a redis:// or rediss:// URL, or to a socket's path")
   const { protocol, hostname, port, pathname, username, password } = new URL(url)
   return {

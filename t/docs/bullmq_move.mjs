@@ -104,6 +104,13 @@ for (const [version, folder] of Object.entries(REFERENCES)) {
       assert.deepEqual([(await move()).status, await queue.isPaused()], [1, false])
     })
 
+    it("REDIS_URL can lack its scheme, as in ioredis", async (test) => {
+      const { old, queue, move } = setUpBoth(test)
+      await old.queue.add("a")
+      const { status, output } = await move(`REDIS_URL=${new URL(process.env.REDIS_URL).host}`)
+      assert.deepEqual([status, await queue.count(), await old.queue.count()], [0, 1, 0], output)
+    })
+
     it("nothing moves if the pause fails", async (test) => {
       const { old, queue, move } = setUpBoth(test)
       await Promise.all([old.queue.pause(), old.queue.addBulk([{ name: "a" }, { name: "b" }]), queue.waitUntilReady()])
