@@ -3,6 +3,7 @@
 import asyncio
 import builtins
 import datetime
+import sys
 import unittest
 
 from helpers import WithQueue, main, until
@@ -70,6 +71,12 @@ class Groups(WithQueue, unittest.TestCase):
         self.assertEqual(self.report_of("postpone"), (None, 0, 900))
         self.assertEqual([type(error.exceptions[0]) for error in self.errors],
                          [ConnectionError, PermanentError, Retry])
+
+    def test_nesting_beyond_the_recursion_limit(self):
+        error = PermanentError("gone")
+        for _ in range(sys.getrecursionlimit()):
+            error = group(error)
+        self.assertTrue(Outcome.raised(error).is_permanent)
 
     def test_run(self):
         self.start(call_in_group)

@@ -117,10 +117,15 @@ class _Details(NamedTuple):
 
 def _members_of(error: Any) -> list[BaseException]:
     """Flattens groups, except those that have a meaning of their own."""
-    if (not isinstance(error, GROUP)
-            or isinstance(error, (PermanentError, Postpone, Retry))):
-        return [error]
-    return [member for each in error.exceptions for member in _members_of(each)]
+    members, pending = [], [error]
+    while pending:
+        each = pending.pop()
+        if (isinstance(each, GROUP)
+                and not isinstance(each, (PermanentError, Postpone, Retry))):
+            pending += reversed(each.exceptions)
+        else:
+            members.append(each)
+    return members
 
 
 def _first_member(error: Any) -> BaseException:
