@@ -114,6 +114,25 @@ $app->wait(9);
 send_to(1, 'w' .. 'z');
 like(substr(release_and_list(), 9), qr/^w[A-D]x[A-D]y[A-D]z/, 'lone events alternate with the backlogs');
 
+$app->on('*', { hold => 'slot' }, {});
+send_to(8, 'A');
+$app->wait(1);
+send_to(1, 'w' .. 'z');
+like(release_and_list(), qr/^AwxyzA/, 'a backlog that has just had the slot goes behind a burst of lone events');
+
+$subscriptions{s} = $push->subscribe(target => { kind => 'location', name => 'app' }, endpoint => $app,
+                                     timeoutSeconds => 1);
+$app->on('*', { hold => 'timeout' }, { hold => 'slot' }, {});
+await_owner();
+send_to(1, 's');
+$app->wait(1);
+send_to(12, 'A', 'B');
+$app->wait(2);
+$push->advance(5);
+send_to(1, 's');
+sleep_idle(3);
+like(release_and_list(), qr/^s[AB]{1,5}s/, 'a subscription that has timed out does not wait until the backlogs end');
+
 $push->finish;
 
 done_testing;

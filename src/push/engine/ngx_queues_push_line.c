@@ -18,13 +18,15 @@
 typedef struct {
     ngx_queue_t   jobs[NGX_QUEUES_PUSH_NLINES];
     ngx_uint_t    n[NGX_QUEUES_PUSH_NLINES];
+    uint64_t      arrivals;
     unsigned      serving:1;
-    unsigned      backlogs_next:1;   /* a woken job had the last slot */
+    unsigned      was_woken:1;       /* the job that got the last slot */
 } ngx_queues_push_lines_t;
 
 
 static void ngx_queues_push_line_handler(ngx_event_t *ev);
-static void ngx_queues_push_line_serve(ngx_queues_push_line_e place);
+static ngx_queues_push_job_t *ngx_queues_push_line_next(ngx_uint_t *left);
+static void ngx_queues_push_line_serve(ngx_queues_push_job_t *job);
 static ngx_uint_t ngx_queues_push_slow_share_is_full(void);
 static ngx_uint_t ngx_queues_push_job_may(ngx_queues_push_job_t *job);
 static ngx_uint_t ngx_queues_push_job_hangs(ngx_queues_push_job_t *job);
@@ -75,7 +77,8 @@ ngx_queues_push_line_run(void)
 static void
 ngx_queues_push_line_handler(ngx_event_t *ev)
 {
-    ngx_uint_t  backlogs_next;
+    ngx_uint_t              left[NGX_QUEUES_PUSH_NLINES];
+    ngx_queues_push_job_t  *job;
 
     if (ngx_queues_push_engine.draining) {
         return;
@@ -91,14 +94,23 @@ ngx_queues_push_line_handler(ngx_event_t *ev)
 
     ngx_queues_push_lines.serving = 1;
 
-    backlogs_next = ngx_queues_push_lines.backlogs_next;
+    /*
+     * Once over the lines.  Whoever may not claim now goes behind the others:
+     * there are no more of these than slots are in use.
+     */
 
-    ngx_queues_push_line_serve(NGX_QUEUES_PUSH_PROBES);
-    ngx_queues_push_line_serve(backlogs_next ? NGX_QUEUES_PUSH_BRISK
-                                             : NGX_QUEUES_PUSH_WOKEN);
-    ngx_queues_push_line_serve(backlogs_next ? NGX_QUEUES_PUSH_WOKEN
-                                             : NGX_QUEUES_PUSH_BRISK);
-    ngx_queues_push_line_serve(NGX_QUEUES_PUSH_SLOW);
+    ngx_memcpy(left, ngx_queues_push_lines.n, sizeof(left));
+
+    while (ngx_queues_push_engine.claim_calls < NGX_QUEUES_PUSH_CLAIMS) {
+        job = ngx_queues_push_line_next(left);
+        if (job == NULL) {
+            break;
+        }
+
+        left[job->place]--;
+
+        ngx_queues_push_line_serve(job);
+    }
 
     ngx_queues_push_lines.serving = 0;
 
@@ -112,59 +124,80 @@ ngx_queues_push_line_handler(ngx_event_t *ev)
 
 
 /*
- * Once over the line.  Whoever may not claim now goes behind the others: there
- * are no more of these than slots are in use.
+ * Jobs get slots in the order of their arrival, but a woken one can take every
+ * second slot.  "left" has the number of jobs that each line may still yield.
  */
 
-static void
-ngx_queues_push_line_serve(ngx_queues_push_line_e place)
+static ngx_queues_push_job_t *
+ngx_queues_push_line_next(ngx_uint_t *left)
 {
-    ngx_uint_t                n;
-    ngx_queue_t              *q;
-    ngx_queues_push_job_t    *job;
+    ngx_uint_t                place;
+    ngx_queues_push_job_t    *job, *oldest;
     ngx_queues_push_lines_t  *l;
 
     l = &ngx_queues_push_lines;
+    oldest = NULL;
 
-    for (n = l->n[place]; n; n--) {
+    for (place = 0; place < NGX_QUEUES_PUSH_NLINES; place++) {
 
-        if (ngx_queues_push_engine.claim_calls >= NGX_QUEUES_PUSH_CLAIMS
+        if (left[place] == 0 || l->n[place] == 0
             || (place != NGX_QUEUES_PUSH_PROBES
                 && ngx_queues_push_slots_free() == 0)
             || (place == NGX_QUEUES_PUSH_SLOW
                 && ngx_queues_push_slow_share_is_full()))
         {
-            return;
-        }
-
-        q = ngx_queue_head(&l->jobs[place]);
-        job = ngx_queue_data(q, ngx_queues_push_job_t, line);
-
-        ngx_queues_push_job_leave(job);
-
-        if (!ngx_queues_store_ready(&job->project->root)) {
-
-            /* only its shard is unavailable: no backoff, and no slot taken */
-
-            job->failures = 0;
-            ngx_queues_push_job_pause(job);
             continue;
         }
 
-        if (place != NGX_QUEUES_PUSH_PROBES && ngx_queues_push_job_hangs(job)) {
-            ngx_queues_push_job_slow(job, 1);
+        job = ngx_queue_data(ngx_queue_head(&l->jobs[place]),
+                             ngx_queues_push_job_t, line);
+
+        if (place == NGX_QUEUES_PUSH_PROBES
+            || (place == NGX_QUEUES_PUSH_WOKEN && !l->was_woken))
+        {
+            return job;
         }
 
-        if (job->probe) {
-            ngx_queues_push_job_start(job);
-
-        } else if (ngx_queues_push_job_may(job)) {
-            l->backlogs_next = (place == NGX_QUEUES_PUSH_WOKEN);
-            ngx_queues_push_job_start(job);
-
-        } else {
-            ngx_queues_push_job_line(job);
+        if (oldest == NULL || job->arrival < oldest->arrival) {
+            oldest = job;
         }
+    }
+
+    return oldest;
+}
+
+
+static void
+ngx_queues_push_line_serve(ngx_queues_push_job_t *job)
+{
+    ngx_queues_push_line_e  place;
+
+    place = job->place;
+
+    ngx_queues_push_job_leave(job);
+
+    if (!ngx_queues_store_ready(&job->project->root)) {
+
+        /* only its shard is unavailable: no backoff, and no slot taken */
+
+        job->failures = 0;
+        ngx_queues_push_job_pause(job);
+        return;
+    }
+
+    if (place != NGX_QUEUES_PUSH_PROBES && ngx_queues_push_job_hangs(job)) {
+        ngx_queues_push_job_slow(job, 1);
+    }
+
+    if (job->probe) {
+        ngx_queues_push_job_start(job);
+
+    } else if (ngx_queues_push_job_may(job)) {
+        ngx_queues_push_lines.was_woken = (place == NGX_QUEUES_PUSH_WOKEN);
+        ngx_queues_push_job_start(job);
+
+    } else {
+        ngx_queues_push_job_line(job);
     }
 }
 
@@ -338,6 +371,7 @@ ngx_queues_push_job_line(ngx_queues_push_job_t *job)
 
     job->waiting = 1;
     job->place = place;
+    job->arrival = l->arrivals++;
 
     ngx_queue_insert_tail(&l->jobs[place], &job->line);
     l->n[place]++;
@@ -380,6 +414,9 @@ ngx_queues_push_job_pause(ngx_queues_push_job_t *job)
 ngx_uint_t
 ngx_queues_push_line_first(ngx_queues_push_job_t *job)
 {
+    /* it has just had a slot, so its wait starts again */
+
+    ngx_queues_push_job_leave(job);
     ngx_queues_push_job_line(job);
 
     if (!job->waiting || job->probe || ngx_queues_push_job_must_yield(job)

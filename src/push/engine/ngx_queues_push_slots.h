@@ -23,8 +23,9 @@
  *   With one batch per turn, its connection would leave the pool before its
  *   next turn, and each delivery would need a handshake.  A longer turn would
  *   take the slots from slower endpoints.
- * - Free slots go alternately to a backlog and to a subscription that was idle,
- *   which also ends a turn.  So a lone event does not wait for all backlogs.
+ * - Free slots go to the one that has waited longest.  But one that was idle can
+ *   take every second slot, and also ends a turn.  So a lone event does not wait
+ *   for all backlogs, and a burst of them waits for each backlog at most once.
  */
 
 #ifndef _NGX_QUEUES_PUSH_SLOTS_H_INCLUDED_
