@@ -5,13 +5,13 @@
 -- or of another type count as 0.
 --
 -- Sampling starts at 10,000 messages for FIFO queues, ordered subscriptions and
--- logs, and at about 250 MB for other resources.  Without MEMORY USAGE, 10 to 400
+-- logs, and at about 250 MB for other resources.  Without MEMORY USAGE, 10 to 800
 -- messages per queue are sampled.
 
 local Size = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local try, abs, floor = redis.pcall, math.abs, math.floor
-local max, min = math.max, math.min
+local ceil, max, min, match = math.ceil, math.max, math.min, string.match
 
 local COMMAND_COST = 2
 local REUSE_COST = 200          -- costlier results are reused,
@@ -72,23 +72,50 @@ local function read_page(key, key_type, cursor)
 end
 
 
--- Returns the mean text length of a key's first elements, and the cost.  Messages vary
--- in size, so one page of them could miss all the large ones.
-local function probe(key, key_type)
+-- Returns the mean text length of a key's elements from a cursor on, the cost, and the mean of
+-- the first page.  Messages vary in size, so that page alone could miss all the large ones.
+local function read_sample(key, key_type, cursor)
     local has_messages = key_type == Size.STREAM or key_type == Size.MESSAGE_HASH
-    local count, bytes, cursor = 0, 0, nil
+    local count, bytes, page_mean = 0, 0, nil
 
     for _ = 1, has_messages and MESSAGE_PAGES or 1 do
         local elements, length, next_cursor = read_page(key, key_type, cursor)
 
         count, bytes, cursor = count + length, bytes + text_bytes(elements), next_cursor
+        page_mean = page_mean or bytes / max(count, 1)
 
         if not cursor or bytes >= SAMPLE_BYTES then
             break
         end
     end
 
-    return bytes / max(count, 1), 3 * count + bytes / 1000
+    return bytes / max(count, 1), 3 * count + bytes / 1000, page_mean
+end
+
+
+-- An id halfway through a stream, by time.  The released ACL lacks XREVRANGE.
+local function middle_id(key)
+    local info = Lib.by_name(try('XINFO', 'STREAM', key))
+    local first_ms = match((info['first-entry'] or { '0' })[1], '%d+')
+    local last_ms, last_sequence = match(info['last-generated-id'] or '0-0', '(%d+)%-(%d+)')
+
+    return Lib.text(ceil((first_ms + last_ms) / 2)) .. '-'
+           .. Lib.text(first_ms == last_ms and floor(last_sequence / 2) or 0)
+end
+
+
+-- Returns the mean text length of a key's elements, and the cost.  One burst of large
+-- messages must not stand for a long stream, so they count only if its middle has some too.
+local function probe(key, key_type)
+    local mean, cost, page_mean = read_sample(key, key_type)
+
+    if key_type ~= Size.STREAM or mean <= page_mean then
+        return mean, cost
+    end
+
+    local middle_mean, middle_cost = read_sample(key, key_type, middle_id(key))
+
+    return min(mean, max(page_mean, middle_mean)), cost + middle_cost
 end
 
 
@@ -110,7 +137,7 @@ local remembered, remember = Lib.bounded_cache(REMEMBERED_KEYS)
 -- A full hash table allocates one of twice its size.  A FIFO queue's six tables
 -- do so together, which adds up to a fifth, so count that slightly in advance.
 local function next_table_bytes(length)
-    local slots = 2 ^ math.ceil(math.log(length - 0.5) / math.log(2))
+    local slots = 2 ^ ceil(math.log(length - 0.5) / math.log(2))
 
     return length > NEARLY_FULL * slots and 2 * slots * SLOT_BYTES or 0
 end

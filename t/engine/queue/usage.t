@@ -160,6 +160,27 @@ for my $permission (qw/-memory|usage +memory|usage/) {
     };
 }
 
+subtest 'without MEMORY USAGE, one burst of large messages does not stand for a long queue' => sub {
+    $r->call(qw/ACL SETUSER default -memory|usage/);
+
+    for my $case ([20, 1, 0], [20, 10, 0], [300, 10, 0], [20, 40, 1]) {
+        my ($before, $burst, $pause) = @$case;
+
+        fresh();
+
+        my $queue = create('burst');
+
+        put($queue, '', ($small) x $before);
+        put_large($queue, $burst);
+        advance($pause);
+        put_small($queue, 20_000);
+        is_freed("$burst after $before small ones", 0.4, 1.5);
+    }
+
+    $r->call(qw/ACL SETUSER default +memory|usage/);
+    $r->call(qw/ACL LOG RESET/);
+};
+
 subtest 'Pub/Sub' => sub {
     fresh();
     topic('retained', ret => 3600);
