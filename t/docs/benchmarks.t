@@ -39,7 +39,7 @@ my @shares = map {
 } split /\n/, $cpu;
 
 is_deeply([/signed push takes (\d+)% to (\d+)%/], [min(@shares), max(@shares)], 'beside webhook servers')
-    for $summary, $page, slurp("$top/docs/comparison.md");
+    for $summary, $page;
 
 ($_) = /^## The packages\n(.*?)^#/ms for $benchmarks, $page;
 
