@@ -72,8 +72,8 @@ local function read_page(key, key_type, cursor)
 end
 
 
--- Returns the mean text length of a key's elements from a cursor on, the cost, and the mean of
--- the first page.  Messages vary in size, so that page alone could miss all the large ones.
+-- Returns the mean text length of a key's elements from a cursor on, the cost, the mean of
+-- the first page, and the next cursor.  One page alone could miss all the large messages.
 local function read_sample(key, key_type, cursor)
     local has_messages = key_type == Size.STREAM or key_type == Size.MESSAGE_HASH
     local count, bytes, page_mean = 0, 0, nil
@@ -89,31 +89,43 @@ local function read_sample(key, key_type, cursor)
         end
     end
 
-    return bytes / max(count, 1), 3 * count + bytes / 1000, page_mean
+    return bytes / max(count, 1), 3 * count + bytes / 1000, page_mean, cursor
 end
 
 
--- An id halfway through a stream, by time.  The released ACL lacks XREVRANGE.
-local function middle_id(key)
-    local info = Lib.by_name(try('XINFO', 'STREAM', key))
-    local first_ms = match((info['first-entry'] or { '0' })[1], '%d+')
-    local last_ms, last_sequence = match(info['last-generated-id'] or '0-0', '(%d+)%-(%d+)')
+-- An id halfway between a cursor and a stream's end, by time, or nothing without XINFO.
+-- The released ACL lacks XREVRANGE, which would read the end itself.
+local function middle_id(key, cursor)
+    local last = Lib.by_name(try('XINFO', 'STREAM', key))['last-entry']
+
+    if not last then
+        return
+    end
+
+    local first_ms, first_sequence = match(cursor, '(%d+)%-(%d+)')
+    local last_ms, last_sequence = match(last[1], '(%d+)%-(%d+)')
 
     return Lib.text(ceil((first_ms + last_ms) / 2)) .. '-'
-           .. Lib.text(first_ms == last_ms and floor(last_sequence / 2) or 0)
+           .. Lib.text(first_ms == last_ms and floor((first_sequence + last_sequence) / 2) or 0)
 end
 
 
 -- Returns the mean text length of a key's elements, and the cost.  One burst of large
 -- messages must not stand for a long stream, so they count only if its middle has some too.
 local function probe(key, key_type)
-    local mean, cost, page_mean = read_sample(key, key_type)
+    local mean, cost, page_mean, cursor = read_sample(key, key_type)
 
-    if key_type ~= Size.STREAM or mean <= page_mean then
+    if key_type ~= Size.STREAM or not cursor or mean <= page_mean then
         return mean, cost
     end
 
-    local middle_mean, middle_cost = read_sample(key, key_type, middle_id(key))
+    local middle = middle_id(key, cursor)
+
+    if not middle then
+        return page_mean, cost
+    end
+
+    local middle_mean, middle_cost = read_sample(key, key_type, middle)
 
     return min(mean, max(page_mean, middle_mean)), cost + middle_cost
 end

@@ -160,26 +160,29 @@ for my $permission (qw/-memory|usage +memory|usage/) {
     };
 }
 
-subtest 'without MEMORY USAGE, one burst of large messages does not stand for a long queue' => sub {
-    $r->call(qw/ACL SETUSER default -memory|usage/);
+for my $denied (['-memory|usage'], ['-memory|usage', '-xinfo|stream']) {
+    subtest "one burst of large messages does not stand for a long queue, @$denied" => sub {
+        $r->call(qw/ACL SETUSER default/, @$denied);
 
-    for my $case ([20, 1, 0], [20, 10, 0], [300, 10, 0], [20, 40, 1]) {
-        my ($before, $burst, $pause) = @$case;
+        for my $case ([20, 1, 0, 0], [20, 10, 0, 0], [300, 10, 0, 0], [20, 40, 0, 1], [20, 40, 60, 0]) {
+            my ($before, $burst, $pause_before, $pause_after) = @$case;
 
-        fresh();
+            fresh();
 
-        my $queue = create('burst');
+            my $queue = create('burst');
 
-        put($queue, '', ($small) x $before);
-        put_large($queue, $burst);
-        advance($pause);
-        put_small($queue, 20_000);
-        is_freed("$burst after $before small ones", 0.4, 1.5);
-    }
+            put($queue, '', ($small) x $before);
+            advance($pause_before);
+            put_large($queue, $burst);
+            advance($pause_after);
+            put_small($queue, 20_000);
+            is_freed("$burst after $before small ones", 0.4, 1.5);
+        }
 
-    $r->call(qw/ACL SETUSER default +memory|usage/);
-    $r->call(qw/ACL LOG RESET/);
-};
+        $r->call(qw/ACL SETUSER default +memory|usage +xinfo|stream/);
+        $r->call(qw/ACL LOG RESET/);
+    };
+}
 
 subtest 'Pub/Sub' => sub {
     fresh();
