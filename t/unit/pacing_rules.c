@@ -210,7 +210,13 @@ main(void)
     char        result[64];
     ngx_uint_t  i, same;
 
-    static const char  *selections[] = { "any", "new", "probe", "sweep" };
+    static const char  *selections[] = {
+        [NGX_QUEUES_STORE_SELECT_ANY] = "any",
+        [NGX_QUEUES_STORE_SELECT_WOKEN] = "woken",
+        [NGX_QUEUES_STORE_SELECT_NEW] = "new",
+        [NGX_QUEUES_STORE_SELECT_PROBE] = "probe",
+        [NGX_QUEUES_STORE_SELECT_SWEEP] = "sweep"
+    };
 
     for (i = 0; i < UNIT_ROWS(unit_cases); i++) {
         ngx_memzero(&unit_pacing, sizeof(unit_pacing));
