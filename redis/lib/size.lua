@@ -11,7 +11,7 @@
 local Size = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local try, abs, floor = redis.pcall, math.abs, math.floor
-local ceil, max, min, match = math.ceil, math.max, math.min, string.match
+local ceil, max, min = math.ceil, math.max, math.min
 
 local COMMAND_COST = 2
 local REUSE_COST = 200          -- costlier results are reused,
@@ -102,8 +102,8 @@ local function middle_id(key, cursor)
         return
     end
 
-    local first_ms, first_sequence = match(cursor, '(%d+)%-(%d+)')
-    local last_ms, last_sequence = match(last[1], '(%d+)%-(%d+)')
+    local first_ms, first_sequence = Lib.parts(cursor:sub(2))     -- after its "("
+    local last_ms, last_sequence = Lib.parts(last[1])
 
     return Lib.text(ceil((first_ms + last_ms) / 2)) .. '-'
            .. Lib.text(first_ms == last_ms and floor((first_sequence + last_sequence) / 2) or 0)
