@@ -189,7 +189,7 @@ struct ngx_queues_push_job_s {
     ngx_event_t                   pacing_timer;
     ngx_msec_t                    responded_at;
     ngx_msec_t                    turn_end;    /* 0: not connected yet */
-    uint64_t                      arrival;     /* its order among all lines */
+    uint64_t                      arrival;     /* order across wait lists */
 
     u_char                        id[NGX_QUEUES_PUSH_ID_LEN];
     u_char                        queue_id[NGX_QUEUES_PUSH_ID_LEN];

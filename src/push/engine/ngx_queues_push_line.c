@@ -95,8 +95,8 @@ ngx_queues_push_line_handler(ngx_event_t *ev)
     ngx_queues_push_lines.serving = 1;
 
     /*
-     * Once over the lines.  Whoever may not claim now goes behind the others:
-     * there are no more of these than slots are in use.
+     * One pass over the wait lists.  A job that cannot claim yet moves to the
+     * end of its list.  There are at most as many such jobs as slots in use.
      */
 
     ngx_memcpy(left, ngx_queues_push_lines.n, sizeof(left));
@@ -125,7 +125,7 @@ ngx_queues_push_line_handler(ngx_event_t *ev)
 
 /*
  * Jobs get slots in the order of their arrival, but a woken one can take every
- * second slot.  "left" has the number of jobs that each line may still yield.
+ * second slot.  "left" counts each wait list's remaining jobs in this pass.
  */
 
 static ngx_queues_push_job_t *
