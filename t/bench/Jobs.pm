@@ -188,7 +188,7 @@ sub ratio_table {
             my $mean = geometric_mean(@ratios);
             my $label = "$title, " . workers_of($setup);
 
-            push @rows, [$label, map { sprintf '%.2f', $_ } @ratios, $mean];
+            push @rows, [$label, map { sprintf '%.2f', $_ } @ratios, @parts > 1 ? $mean : ()];
             row("$label ÷ BullMQ, geometric mean",
                 values => [[sprintf('%.2f', $mean), $mean <= 0.9, '<= 0.9']])
                 if $figure eq 'redis' && @parts == keys %WORKLOADS;
@@ -197,7 +197,7 @@ sub ratio_table {
 
     return summary_table('CPU per job ÷ BullMQ ' . JobSetup::bullmq_version()
                          . ', median of ' . round_count() . ' rounds',
-        ['', (map { $WORKLOADS{$_}{title} } @parts), 'Geometric mean'], @rows);
+        ['', (map { $WORKLOADS{$_}{title} } @parts), @parts > 1 ? 'Geometric mean' : ()], @rows);
 }
 
 sub cost_table {

@@ -11,9 +11,9 @@ use NgxQueues::Process 'spurt';
 use Chart;
 use Figures ();
 
-my @WORKLOADS = qw/peers.* halfload jobssizing jobscalls package.* fifoone guide enqueue inbox
-                   reply.* gates packed.* fifo delayed dead late wake push pushfair
-                   pushidle.* pushmany queenpush queenpop pubsub.* sqs largest/;
+my @WORKLOADS = qw/peers.* halfload jobssingle jobssizing jobscalls package.* fifoone guide
+                   enqueue inbox reply.* gates packed.* spool.* fifo delayed dead late wake push
+                   pushfair pushidle.* pushmany queenpush queenpop pubsub.* sqs largest/;
 
 sub workloads { return '^(?:' . join('|', @WORKLOADS) . ')$' }
 

@@ -138,15 +138,20 @@ sub lone_cost {
     return cpu_of({ %$spent, answers => DELIVERIES });
 }
 
+sub handshake_row {
+    my ($endpoints, $title) = @_;
+
+    my $cost = cost($endpoints, 'new', '/close');
+    my ($curve) = slurp($endpoints->{server}->dir . '/arrived.log') =~ /(.*)/;
+
+    return row("nginx CPU per raw delivery, $title", values => [micro($cost), ["key exchange $curve"]]);
+}
+
 sub measure {
     my ($endpoints) = @_;
 
-    my $new = cost($endpoints, 'new', '/close');
-    my $kept = cost($endpoints, 'kept', '/');
-    my ($curve) = slurp($endpoints->{server}->dir . '/arrived.log') =~ /(.*)/;
-
-    row('nginx CPU per raw delivery, new TLS connection', values => [micro($new), ["key exchange $curve"]]);
-    row('nginx CPU per raw delivery, kept connection', values => [micro($kept)]);
+    handshake_row($endpoints, 'new TLS connection');
+    row('nginx CPU per raw delivery, kept connection', values => [micro(cost($endpoints, 'kept', '/'))]);
     row('One raw event at a time, from its send to its ack', cpu => [lone_cost($endpoints)]);
 
     subscribe($endpoints, "c$_", $_ <= HANGING ? '/flaky' : '/') for 1 .. ENDPOINTS;
@@ -172,7 +177,9 @@ sub measure {
     return;
 }
 
-sub lines {
+sub with_endpoints {
+    my ($workload) = @_;
+
     my $tls = NgxQueues::Tls->new;
     my $dns = NgxQueues::Dns->new('*' => { A => ['127.0.0.1'] });
     my $endpoints = endpoints($tls->files('*.example.com'));
@@ -185,7 +192,7 @@ sub lines {
         queues_push_allow_port $endpoints->{port};
         queues_push_trusted_certificate ${\ $tls->ca};
         END
-        measure($endpoints);
+        $workload->($endpoints);
     });
 
     # Closing this socket ends the hanging deliveries.
@@ -194,6 +201,17 @@ sub lines {
     $_->quit for $broker, $endpoints->{server};
 
     return;
+}
+
+sub lines {
+    {
+        # The machine's openssl.cnf can prefer a key exchange that costs several times as much.
+        local $ENV{OPENSSL_CONF} = '/dev/null';
+
+        with_endpoints(sub { handshake_row(@_, "new TLS connection with OpenSSL's defaults") });
+    }
+
+    return with_endpoints(\&measure);
 }
 
 1;
