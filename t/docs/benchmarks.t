@@ -29,7 +29,10 @@ my @rates = map { (row($_))[0] =~ s/.*\(|\)//gr } 'Send 1', 'Send 10';
 is_deeply([/accept (\S+) .* or (\S+) in batches/], \@rates, 'sends per second') for $summary, $page;
 
 is_deeply([$summary =~ /one sender reaches (\S+) .* senders (\S+)\./],
-          [$page =~ /^\| Jobs of 200 bytes, \d+ senders? \| (\S+)/mg], "the deployment guide's rates");
+          [map { (row("Jobs of 200 bytes, $_"))[0] } '1 sender', '32 senders'], "the deployment guide's rates");
+
+is_deeply([$page =~ /they take (\S+) times/g],
+          [map { row("All CPU, minimal client, $_") } '1 worker', '8 workers'], 'jobs without a package');
 
 my ($cpu) = $page =~ /^\| \*\*CPU per delivered event.*\n((?:\| [^*].*\n){3})/m;
 my @shares = map {

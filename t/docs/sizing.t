@@ -67,6 +67,11 @@ for my $row (table($sizing, 'The ceiling of one queue')) {
             "$messages, $send, $consume");
 }
 
+my ($fifo, $standard) = map { redis_cost("Send 1, $_", "Receive + ack 1, $_") } $suffixes{FIFO}, 'standard queue';
+my ($factor) = $sizing =~ /FIFO queue takes about (\S+) times/;
+
+is($factor, sprintf('%.1f', $fifo / $standard), 'a FIFO queue beside a standard one');
+
 my %example = map { $_->[0] => $_ } table($sizing, 'A job queue');
 
 for my $case (['one producer and one worker', '8 nginx workers'],
