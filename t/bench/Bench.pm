@@ -18,7 +18,7 @@ use NgxQueues::Wait;
 our @EXPORT = qw/build start server redis client queue queues id purge request
                  ack_head load load_start load_stop rounds connections backlog
                  blast fill cycle drain one ten receive_ten receive_one
-                 workers used_memory spent dirty commands/;
+                 workers used_memory spent dirty commands alone/;
 
 use constant {
     API => '/v1/organizations/o/projects',
@@ -87,6 +87,20 @@ sub on {
     local $client = $instance->client(timeout => 30);
 
     return $code->();
+}
+
+# Runs a workload on a new broker. On a shared one, the maintenance of one
+# workload's queues counts in the figures of the next.
+
+sub alone {
+    my ($workers, $workload) = @_;
+    my $instance = instance($ENV{MODULE});
+
+    on($instance, sub { workers($workers); $workload->() });
+
+    warn $instance->error_log if length $instance->error_log;
+    $instance->quit;
+    $instance->redis->kill;
 }
 
 sub cores {

@@ -246,21 +246,6 @@ sub traffic {
 sub idle { alone(1, \&idle_subscriptions) }
 sub idle_projects { alone(8, \&idle_in_projects) }
 
-# Uses a new broker, because maintenance of other workloads' queues would count.
-
-sub alone {
-    my ($workers, $workload) = @_;
-    my $instance = Bench::instance($ENV{MODULE});
-
-    $instance->configure(workers => $workers);
-    Bench::on($instance, $workload);
-    undef $connection;
-
-    warn $instance->error_log if length $instance->error_log;
-    $instance->quit;
-    $instance->redis->kill;
-}
-
 sub idle_subscriptions {
     queues(SUBSCRIPTIONS);
     fresh([endpoint()->{port}]);
