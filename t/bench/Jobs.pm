@@ -174,7 +174,7 @@ sub ratio_table {
 
     my @rows;
 
-    for my $line (['Redis CPU', 'redis', 'minimal'],
+    for my $line (['Redis CPU, minimal client', 'redis', 'minimal'],
                   ['Redis CPU, one receive loop', 'redis', 'loop'],
                   ['All CPU, minimal client', 'all', 'minimal'],
                   ['All CPU, one receive loop', 'all', 'loop'])

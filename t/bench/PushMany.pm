@@ -139,18 +139,19 @@ sub lone_cost {
 }
 
 sub handshake_row {
-    my ($endpoints, $title) = @_;
+    my ($endpoints, $settings) = @_;
 
     my $cost = cost($endpoints, 'new', '/close');
     my ($curve) = slurp($endpoints->{server}->dir . '/arrived.log') =~ /(.*)/;
 
-    return row("nginx CPU per raw delivery, $title", values => [micro($cost), ["key exchange $curve"]]);
+    return row("nginx CPU per raw delivery, new TLS connection with $settings",
+               values => [micro($cost), ["key exchange $curve"]]);
 }
 
 sub measure {
     my ($endpoints) = @_;
 
-    handshake_row($endpoints, 'new TLS connection');
+    handshake_row($endpoints, "the machine's `openssl.cnf`");
     row('nginx CPU per raw delivery, kept connection', values => [micro(cost($endpoints, 'kept', '/'))]);
     row('One raw event at a time, from its send to its ack', cpu => [lone_cost($endpoints)]);
 
@@ -208,7 +209,7 @@ sub lines {
         # The machine's openssl.cnf can prefer a key exchange that costs several times as much.
         local $ENV{OPENSSL_CONF} = '/dev/null';
 
-        with_endpoints(sub { handshake_row(@_, "new TLS connection with OpenSSL's defaults") });
+        with_endpoints(sub { handshake_row(@_, "OpenSSL's defaults") });
     }
 
     return with_endpoints(\&measure);

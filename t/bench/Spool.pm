@@ -206,7 +206,8 @@ sub outage {
                         ? share(ratio('', $large->{$step}, $small->{$step}), 'row above', 2) : ()]);
         }
 
-        row("$kind: another site meanwhile", values => [[$large->{site}{$step}]]);
+        row("$kind: another site " . ($step eq 'spool' ? 'while spooling' : 'during the replay'),
+            values => [[$large->{site}{$step}]]);
     }
 
     return row("$kind: worker memory", values => [
