@@ -73,7 +73,7 @@ sub wake {
     my $send = request('p', 'w@@@@/messages', one());
 
     my @runs = map { load('wake', c => QUEUES, r => $receive, a => $send) }
-        1 .. 2;
+        1 .. rounds;
 
     my ($p50, $p99, $max) = map {
         my $name = $_;

@@ -170,7 +170,7 @@ sub beside_hanging {
                            timeout => 3, maxConcurrency => 100))[0]
             } @bad[0 .. $n - 1];
 
-            my $most = traffic($n, SECONDS, \@good, \%sent, @hang);
+            my $most = traffic("$n-$round", SECONDS, \@good, \%sent, @hang);
 
             push @{ $most[$n] }, $most;
 
@@ -187,11 +187,14 @@ sub beside_hanging {
     my $late = lateness(\%sent, $journals);
     my @first_on_connection = map { $_->{items}[0] }
                               grep { $_->{nth} == 1 } Soak::Journal::load($journals);
+    my $delays_of = sub { my ($prefix) = @_; @$late{ grep { /^$prefix-/ } keys %$late } };
     my $alone;
 
     for my $n (0, 1, 3) {
-        my @ms = map { $late->{$_} } grep { /^$n-/ } keys %$late;
-        my $p99 = percentile(99, @ms);
+        my @ms = $delays_of->($n);
+
+        # One stall would set the p99 of all rounds together. It shows in the maximum.
+        my $p99 = median(map { percentile(99, $delays_of->("$n-$_")) } 1 .. ROUNDS);
 
         $alone //= $p99;
         row($n ? "Same, plus $n with a hanging endpoint"
