@@ -10,7 +10,7 @@ use Exporter 'import';
 use IPC::Open2;
 use JSON::PP ();
 
-use NgxQueues::Process qw/slurp spurt/;
+use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -101,6 +101,19 @@ sub alone {
     warn $instance->error_log if length $instance->error_log;
     $instance->quit;
     $instance->redis->kill;
+}
+
+# A directory whose subdirectories ext4 spreads over its block groups. Without
+# a journal, ext4 skips a group's recently deleted inodes one by one for each
+# new file, so one measurement's cleanup would slow the next.
+
+sub spreading_dir {
+    my $dir = temp_dir();
+
+    # Other file systems reject the attribute.
+    system 'sh', '-c', 'chattr +T "$0" 2>/dev/null', $dir;
+
+    return $dir;
 }
 
 sub cores {
