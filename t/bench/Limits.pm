@@ -136,15 +136,12 @@ sub measurement {
     );
 
     for my $kind (sort keys %fill) {
-        my $instance = Bench::instance($ENV{MODULE});
-
-        Bench::on($instance, sub {
+        alone(1, sub {
             $fill{$kind}->();
             blocking($kind eq 'queues' ? 'Measure ' . QUEUES . ' queues'
                                        : "Measure $kind of $n messages",
                      $kind eq 'a log' ? 'queen' : 'p');
         });
-        stop($instance);
     }
 
     return;

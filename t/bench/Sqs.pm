@@ -119,12 +119,11 @@ sub compare {
 
 sub lines {
     my %options = NgxQueues::Sqs::server_options();
-    my $instance = Bench::instance($ENV{MODULE});
 
-    $instance->configure(%options, http => "queues_push off; $options{http}");
-    $instance->reload(drained => 20);
-
-    return Bench::on($instance, \&compare);
+    return alone(1, sub {
+        Bench::configure(%options, http => "queues_push off; $options{http}");
+        compare();
+    });
 }
 
 1;
