@@ -204,7 +204,7 @@ sub beside_hanging {
              $n ? ($p99 <= 1.5 * $alone, sprintf 'p99 <= %.3f ms', 1.5 * $alone)
                 : (undef, '')],
             [sprintf('max %.3f ms', percentile(100, @ms)), undef, ''],
-            [grep({ /^$n-/ } @first_on_connection) . ' new connections'],
+            ['new connections: ' . grep { /^$n-/ } @first_on_connection],
             $n ? [sprintf('up to %d hung', median(@{ $most[$n] })), undef, '']
                : (),
         ]);
