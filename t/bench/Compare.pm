@@ -176,6 +176,7 @@ sub spread {
               Brokers::ngx_queues("$QUEUES queues", current(), 'w%%%%',
                                   spread => $QUEUES)],
              { produce => 1.6, consume => 2 }, warm_up => $QUEUES);
+    Brokers::stop();
 }
 
 sub scheduled {
