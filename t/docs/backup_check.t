@@ -12,7 +12,6 @@ use Test::More;
 
 use NgxQueues::Process qw/reap slurp spawn spurt temp_dir/;
 use NgxQueues::RedisServer;
-use NgxQueues::Wait;
 
 my $script = "$NgxQueues::Process::top/docs/examples/systemd/queues-backup";
 my $dir = temp_dir();
@@ -102,10 +101,25 @@ my $snapshot = join '/', map { $redis->command('CONFIG', 'GET', $_)->[1] } qw/di
 unlink $snapshot;
 mkdir $snapshot or die "$snapshot: $!\n";
 $redis->command('CONFIG', 'SET', save => '3600 1');
-$redis->command('BGSAVE');
-wait_for { $redis->command('INFO', 'persistence') =~ /rdb_last_bgsave_status:err/ };
+
+like(backup(REDIS_DATABASES => 0), qr/^1 Redis could not write/, 'a failed snapshot is reported');
+
 rmdir $snapshot;
 
-like(backup(REDIS_DATABASES => 0), qr/^0 /, 'a Redis whose last snapshot failed is saved');
+# The next snapshot ends just after the script has read the status of the failed one.
+
+$redis->command('CONFIG', 'SET', 'rdb-key-save-delay', 500_000);
+spurt("$dir/redis-cli", <<'END', oct 755);
+#!/bin/sh
+PATH=${PATH#*:}
+redis-cli "$@" || exit
+
+case $* in *INFO*)
+    while redis-cli "$@" | grep -q rdb_bgsave_in_progress:1; do sleep 0.05; done
+esac
+END
+
+like(backup(REDIS_DATABASES => 0, PATH => "$dir:$ENV{PATH}"), qr/^0 /,
+     'a Redis whose last snapshot failed is saved');
 
 done_testing;
