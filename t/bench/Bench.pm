@@ -77,6 +77,14 @@ sub instance {
         locations => locations());
 }
 
+sub stop_instance {
+    my ($instance) = @_;
+
+    warn $instance->error_log if length $instance->error_log;
+    $instance->quit;
+    $instance->redis->kill;
+}
+
 # Runs code with this file's functions directed at another instance.
 
 sub on {
@@ -96,11 +104,11 @@ sub alone {
     my ($workers, $workload) = @_;
     my $instance = instance($ENV{MODULE});
 
-    on($instance, sub { workers($workers); $workload->() });
+    my $passed = eval { on($instance, sub { workers($workers); $workload->() }); 1 };
+    my $error = $@;
 
-    warn $instance->error_log if length $instance->error_log;
-    $instance->quit;
-    $instance->redis->kill;
+    stop_instance($instance);
+    die $error if !$passed;
 }
 
 # A directory whose subdirectories ext4 spreads over its block groups. Without

@@ -36,12 +36,7 @@ sub build_of {
 }
 
 sub stop {
-    for my $instance (values %instances) {
-        warn $instance->error_log if length $instance->error_log;
-        $instance->quit;
-        $instance->redis->kill;
-    }
-
+    Bench::stop_instance($_) for values %instances;
     NgxQueues::Process::stop($_, 'TERM', 5) for splice @pids;
     %instances = ();
 }

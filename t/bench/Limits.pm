@@ -20,16 +20,6 @@ use constant {
 };
 
 
-sub stop {
-    my ($instance) = @_;
-
-    $instance->quit;
-    $instance->redis->kill;
-
-    return;
-}
-
-
 sub sends {
     my $baseline = $ENV{BENCH_BASELINE_MODULE};
     my @cases = (
@@ -72,7 +62,7 @@ sub sends {
         row("Send 1, $case->{name}", numbers(1, '', @$runs), values => [
             $case == $cases[0] ? () : share($ratio, 'first row', $case->{target})
         ]);
-        stop($case->{server});
+        Bench::stop_instance($case->{server});
     }
 
     return;
