@@ -55,7 +55,7 @@ sub sh {
         MODULE => $ENV{NGX_QUEUES_MODULE} // '', REDIS => 'standalone', LISTEN => '127.0.0.1',
     } }, 'bash', '-c', "cd $dir\n$script");
 
-    is(reap($pid, 120), 0, $name) or diag(slurp($out));
+    is(reap($pid, 120, $out), 0, $name) or diag(slurp($out));
 
     return slurp($out);
 }
@@ -193,12 +193,12 @@ await Promise.all([app, worker, audit].map((each) => each.close()))
 console.log(job.failedReason, job.name)
 END
 
-    # npm needs the user's cache and registry.
+    # npm needs the user's cache and registry. Its log of requests shows progress.
 
     sh('the commands install the switch', <<"END" . block($page, qr/bullmq-switch/));
 set -e
 export HOME=$ENV{HOME} npm_config_prefer_offline=true npm_config_ignore_scripts=true
-export npm_config_audit=false npm_config_update_notifier=false
+export npm_config_audit=false npm_config_update_notifier=false npm_config_loglevel=http
 cd shop
 cp $top/t/client/nestjs/package*.json .
 package=$top/src/clients/node
