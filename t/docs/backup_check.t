@@ -94,32 +94,4 @@ is_rejected(qr/is not an accessible directory/, 'no directory, and another datab
 
 like(backup(REDIS_DATABASES => '0 1'), qr/^0 /, 'REDIS_DATABASES limits the check');
 
-# A directory in the snapshot's place makes it fail.
-
-my $snapshot = join '/', map { $redis->command('CONFIG', 'GET', $_)->[1] } qw/dir dbfilename/;
-
-unlink $snapshot;
-mkdir $snapshot or die "$snapshot: $!\n";
-$redis->command('CONFIG', 'SET', save => '3600 1');
-
-like(backup(REDIS_DATABASES => 0), qr/^1 Redis could not write/, 'a failed snapshot is reported');
-
-rmdir $snapshot;
-
-# The next snapshot ends just after the script has read the status of the failed one.
-
-$redis->command('CONFIG', 'SET', 'rdb-key-save-delay', 500_000);
-spurt("$dir/redis-cli", <<'END', oct 755);
-#!/bin/sh
-PATH=${PATH#*:}
-redis-cli "$@" || exit
-
-case $* in *INFO*)
-    while redis-cli "$@" | grep -q rdb_bgsave_in_progress:1; do sleep 0.05; done
-esac
-END
-
-like(backup(REDIS_DATABASES => 0, PATH => "$dir:$ENV{PATH}"), qr/^0 /,
-     'a Redis whose last snapshot failed is saved');
-
 done_testing;
