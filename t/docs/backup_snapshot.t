@@ -18,7 +18,7 @@ my $redis = NgxQueues::RedisServer->new(config => ['--save', '3600 1']);
 my $snapshot = $redis->dir . '/dump.rdb';
 
 # The script pauses before and after its first BGSAVE, until the test lets it continue.
-# The wrapper also delays the end of INFO until a snapshot in progress has ended.
+# With SLOW_INFO, the wrapper delays the end of INFO until a snapshot in progress has ended.
 
 spurt("$bin/redis-cli", <<'END', oct 755);
 #!/bin/sh
@@ -36,7 +36,10 @@ status=$?
 
 case $* in
     *BGSAVE*) pause after ;;
-    *INFO*)   while redis-cli "$@" | grep -q rdb_bgsave_in_progress:1; do sleep 0.05; done
+    *INFO*)
+        while [ "$SLOW_INFO" ] && redis-cli "$@" | grep -q rdb_bgsave_in_progress:1; do
+            sleep 0.05
+        done
 esac
 
 exit $status
@@ -103,7 +106,12 @@ like(backup(before => sub {
 like(join('', map { slurp($_) } glob "$backups/*.rdb"), qr/new value/, 'and takes its own');
 
 fail_a_snapshot();
-like(backup(), qr/^0 /, 'a Redis whose last snapshot failed is saved');
+
+{
+    local $ENV{SLOW_INFO} = 1;
+
+    like(backup(), qr/^0 /, 'a Redis whose last snapshot failed is saved');
+}
 
 fail_a_snapshot();
 
