@@ -37,7 +37,7 @@ sub backup {
     my $status = reap(spawn({ out => $out, env => {
         REDIS_SOCKET => $redis->socket, REDIS_CHECK_RDB => 'true',
         BACKLOG_DIR => $backlog, %env,
-    } }, $script, $backups, 1), 60);
+    } }, $script, $backups, 1), 60) // return 'the script does not end';
 
     return ($status >> 8) . ' ' . slurp($out);
 }

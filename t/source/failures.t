@@ -38,7 +38,10 @@ my %files = (
 sub run {
     my ($out, @command) = @_;
 
-    return reap(spawn({ out => "$dir/$out" }, @command), 300) >> 8, slurp("$dir/$out");
+    my $status = reap(spawn({ out => "$dir/$out" }, @command), 300)
+        // die "@command does not end\n";
+
+    return $status >> 8, slurp("$dir/$out");
 }
 
 # Runs one of the files as a stage of CI, and returns its output.

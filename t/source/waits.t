@@ -27,7 +27,8 @@ sub run {
     spurt("$file.t", "use Test::More; $modules\n$code;\npass; done_testing;\n");
 
     my $status = reap(spawn({ out => $file, env => \%env },
-                            $^X, (map { "-I$_" } @INC), "$file.t"), 60);
+                            $^X, (map { "-I$_" } @INC), "$file.t"), 60)
+        // die "$file.t does not end\n";
 
     return ($status >> 8) . "\n" . slurp($file);
 }
