@@ -1,8 +1,8 @@
 #!/usr/bin/perl
 
 # The README's section "In your own nginx", as an ordinary user of a minimal Debian.
-# "make distro-test" creates the root and runs this file. NGINX_CLONE and TEST_NGINX_CLONE
-# name full local clones, which replace GitHub. The first needs the README's branch.
+# "make distro-test" creates the root and runs this file. NGINX_CLONE names a full local
+# clone with the README's branch, which replaces GitHub.
 
 use strict;
 use warnings;
@@ -14,13 +14,13 @@ use NgxQueues::Docs::OwnNginx 'check_own_nginx';
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Root;
 
-plan skip_all => 'needs NGINX_CLONE and TEST_NGINX_CLONE' if !$ENV{NGINX_CLONE} || !$ENV{TEST_NGINX_CLONE};
+plan skip_all => 'needs NGINX_CLONE' if !$ENV{NGINX_CLONE};
 
 my $dir = temp_dir();
 my $root = NgxQueues::Root->new(archive => $ENV{DISTRO_ROOT}, network => 1);
 my $compile = block('README.md', qr/--add-module/);
 
-for ([ 'source', $NgxQueues::Process::top, 'HEAD' ], [ 'test-nginx', $ENV{TEST_NGINX_CLONE}, 'HEAD' ],
+for ([ 'source', $NgxQueues::Process::top, 'HEAD' ],
      [ 'nginx', $ENV{NGINX_CLONE}, $compile =~ /--branch=(\S+)/ ])
 {
     my ($name, $clone, $revision) = @$_;
@@ -38,7 +38,6 @@ useradd -m reader
 echo 'reader ALL=NOPASSWD: ALL' >/etc/sudoers.d/reader
 mv *.bundle /srv
 git config --system url./srv/nginx.bundle.insteadOf https://github.com/nginx/nginx
-git config --system url./srv/test-nginx.bundle.insteadOf https://github.com/openresty/test-nginx
 su - reader -c 'git clone -q /srv/source.bundle ngx_queues'
 END
 
@@ -54,8 +53,8 @@ sub as_reader {
 is(as_reader("set -e\n$compile"), 0, 'nginx compiles') or BAIL_OUT($root->out);
 check_own_nginx(sub { as_reader(@_); return $root->out }, '');
 
-is(as_reader("set -e\n" . block('README.md', qr/TEST_NGINX=/)), 0, 'the test command passes') or diag($root->out);
-ok($root->out =~ m{^Test::Nginx: /home/reader/ngx_queues/build/test-nginx/lib$}m, 'under the real Test::Nginx');
+is(as_reader("set -e\n" . block('README.md', qr/NGINX_BINARY=/)), 0, 'the test command passes') or diag($root->out);
+ok($root->out =~ m{^Test::Nginx: /home/reader/ngx_queues/build/test-nginx/lib$}m, 'under Test::Nginx');
 ok($root->out =~ /skipped: needs nginx's --with-http_auth_request_module/, 'a skipped file has its reason');
 note(grep { /skipped|^Files=/ } split /^/, $root->out);
 isnt($root->run('test -e /usr/sbin/nginx'), 0, "Debian's nginx is not installed");

@@ -19,7 +19,8 @@ my $ROUTINE = qr/$SHUTDOWN|\[info\] .*(?:closed keepalive connection|epoll_wait)
 # Call this in an END block, where $? is the exit code.
 
 sub has_failed {
-    return $? || ($INC{'Test/Builder.pm'} && !Test::Builder->new->is_passing);
+    return $? || ($INC{'NgxQueues/Warnings.pm'} && NgxQueues::Warnings::warned())
+              || ($INC{'Test/Builder.pm'} && !Test::Builder->new->is_passing);
 }
 
 # Prints the end of the nginx error logs in these temporary folders, beginning

@@ -10,6 +10,8 @@ use warnings;
 my $owner = $$;
 my $warned = 0;
 
+sub warned { return $warned }
+
 $SIG{__WARN__} = sub {
     print STDERR @_;
     $warned ||= $_[0] =~ m{ at (?:\S*/)?t/\S+ line \d+};
