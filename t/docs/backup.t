@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # Backup and restore as docs/operate/backup.md has them: the snapshots of
-# docs/examples/systemd/queues-backup and a copy of the append-only file, in the
+# src/systemd/queues-backup and a copy of the append-only file, in the
 # middle of traffic, brought back by the commands of the page. What was there at
 # the moment of the copy is there again; what handles do after that.
 
@@ -45,7 +45,7 @@ sub backup {
     return reap(spawn({ out => $out, env => {
         REDIS_SOCKET => "$e->{dir}/run/redis/redis.sock",
         REDIS_CHECK_RDB => $check, BACKLOG_DIR => $backlog, %env,
-    } }, "$top/docs/examples/systemd/queues-backup", $backups, 2), 60);
+    } }, "$top/src/systemd/queues-backup", $backups, 2), 60);
 }
 
 # The page's commands, with its replacements for Debian's main Redis. t/deb/deploy.t

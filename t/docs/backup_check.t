@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# docs/examples/systemd/queues-backup compares its copy of the backlog directory with
+# src/systemd/queues-backup compares its copy of the backlog directory with
 # Redis. t/docs/backup.t runs it on the folders of a real node, and restores them.
 
 use strict;
@@ -13,7 +13,7 @@ use Test::More;
 use NgxQueues::Process qw/reap slurp spawn spurt temp_dir/;
 use NgxQueues::RedisServer;
 
-my $script = "$NgxQueues::Process::top/docs/examples/systemd/queues-backup";
+my $script = "$NgxQueues::Process::top/src/systemd/queues-backup";
 my $dir = temp_dir();
 my ($backlog, $backups) = ("$dir/backlog", "$dir/backups");
 my $redis = NgxQueues::RedisServer->new;

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# docs/examples/systemd/queues-backup saves a snapshot that began after the script did,
+# src/systemd/queues-backup saves a snapshot that began after the script did,
 # or fails and keeps the older backup.
 
 use strict;
@@ -12,7 +12,7 @@ use NgxQueues::Process qw/children gone reap slurp spawn spurt temp_dir/;
 use NgxQueues::RedisServer;
 use NgxQueues::Wait;
 
-my $script = "$NgxQueues::Process::top/docs/examples/systemd/queues-backup";
+my $script = "$NgxQueues::Process::top/src/systemd/queues-backup";
 my ($bin, $backups) = (temp_dir(), temp_dir());
 my $redis = NgxQueues::RedisServer->new(config => ['--save', '3600 1']);
 my $snapshot = $redis->dir . '/dump.rdb';

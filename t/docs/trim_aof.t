@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# docs/examples/systemd/queues-trim-aof on the append-only files of a real Redis
+# src/systemd/queues-trim-aof on the append-only files of a real Redis
 
 use strict;
 use warnings;
@@ -13,7 +13,7 @@ use NgxQueues::RedisServer;
 use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
-my $program = "$top/docs/examples/systemd/queues-trim-aof";
+my $program = "$top/src/systemd/queues-trim-aof";
 my $redis = NgxQueues::RedisServer->new(aof => 1);
 my $dir = $redis->dir . '/appendonlydir';
 my $value = "ends in zeros\0\0\0";
