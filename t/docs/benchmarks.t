@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
-# The figures in the README and in docs/reference/benchmarks.md are those of the results.
+# The figures in the README and in docs/reference/benchmarks.md are those of the results,
+# rounded to two significant digits.
 
 use strict;
 use warnings;
@@ -12,62 +13,137 @@ use NgxQueues::Process 'slurp';
 
 my $top = $NgxQueues::Process::top;
 my ($summary) = slurp("$top/README.md") =~ /^## Performance\n(.*?)^## /ms;
-my $benchmarks = slurp("$top/docs/reference/benchmark-results.md");
+my $results = slurp("$top/docs/reference/benchmark-results.md");
 my $page = slurp("$top/docs/reference/benchmarks.md");
 
-# The cells of the first row with this name.
+# A half rounds up, which sprintf alone does not guarantee.
 
-sub row {
-    my ($name) = @_;
-    my ($cells) = $benchmarks =~ /^\| \Q$name\E \| (.*) \|$/m or die "no row \"$name\"\n";
+sub rounded {
+    my ($figure) = @_;
 
-    return split / \| /, $cells;
+    my $value = sprintf '%.1e', ($figure =~ tr/,//dr) * (1 + 1e-9);
+    my ($exponent) = $value =~ /e(.*)/;
+
+    return sprintf('%.*f', max(0, 1 - $exponent), $value) =~ s/(?<=\d)(?=(?:\d{3})+$)/,/gr;
 }
 
-my @rates = map { (row($_))[0] =~ s/.*\(|\)//gr } 'Send 1', 'Send 10';
+# One column of the rows whose name matches. The name is column 0.
 
-is_deeply([/accept (\S+) .* or (\S+) in batches/], \@rates, 'sends per second') for $summary, $page;
-
-is_deeply([$summary =~ /one sender reaches (\S+) .* senders (\S+)\./],
-          [map { (row("Jobs of 200 bytes, $_"))[0] } '1 sender', '32 senders'], "the deployment guide's rates");
-
-is_deeply([$page =~ /they take (\S+) times/g],
-          [map { row("All CPU, minimal client, $_") } '1 worker', '8 workers'], 'jobs without a package');
-
-my ($cpu) = $page =~ /^\| \*\*CPU per delivered event.*\n((?:\| [^*].*\n){3})/m;
-my @shares = map {
-    my (undef, undef, $own, undef, @peers) = map { tr/, //dr } split /\|/;
-
-    sprintf '%.0f', 100 * $own / min(@peers);
-} split /\n/, $cpu;
-
-is_deeply([/signed push takes (\d+)% to (\d+)%/], [min(@shares), max(@shares)], 'beside webhook servers')
-    for $summary, $page;
-
-($_) = /^## The packages\n(.*?)^#/ms for $benchmarks, $page;
-
-is_deeply([$summary =~ /([\d.]+) times/g],
-          [map { (row($_))[0] } 'Ten concurrent senders', 'One sequential sender, concurrency 1'],
-          'the Node.js package beside BullMQ');
-
-my ($node, $adapter, $python) = split /the module `|the Python package/, $benchmarks;
-
-# The lowest and highest value of a column, among the rows whose name matches.
-
-sub range {
+sub column {
     my ($tables, $name, $column) = @_;
-    my @values = map { (split / \| /)[$column] } $tables =~ /^\| ([^|]*$name[^|]* \| \d.*) \|$/mg;
 
-    return uniq min(@values), max(@values);
+    my @cells = map { $_->[$column] } grep { $_->[0] =~ $name }
+                map { [ split / \| / ] } $tables =~ /^\| ([^|]+ \| \d.*) \|$/mg;
+
+    return @cells ? @cells : die "no row matches $name\n";
 }
 
-is_deeply([$page =~ /\d\.\d\d/g], [
-    (row('Ten concurrent senders'))[0], range($node, 'batchSize', 1), range($python, '', 1),
-    range($node, 'bytes per waiting job', 3),
-    (map { range($node, $_, 1) } 'sequential', '100 per second', 'Handlers', 'idle'),
-    range($node, 'send to handler', 3), range($python, '', 3),
-    $adapter =~ /^\| [^|]+ \| (\d\S+)/mg,
-], "the summary of the packages' results");
+# The rows of a text's tables that have figures, without the header.
+
+sub figure_rows {
+    my ($text) = @_;
+
+    return [ map { [ split / \| / ] } $text =~ /^\| ([^|]+ \| \**\d.*) \|$/mg ];
+}
+
+my ($packages) = $results =~ /^## The packages\n(.*?)^#/ms;
+my ($node, $adapter, $python) = split /the module `|the Python package/, $packages;
+my ($node_cpu) = split /^Memory:/m, $node;
+my ($webhook_cpu) = $page =~ /^\| \*\*CPU per delivered event.*\n((?:\| [^*].*\n)+)/m;
+
+# Our CPU time per webhook, divided by that of the peer that takes less
+
+sub webhook_shares {
+    my ($name) = @_;
+
+    my ($own, $svix, $webhookx) = map { [ map { tr/,//dr } column($webhook_cpu, $name, $_) ] } 1, 3, 4;
+
+    return map { $own->[$_] / min($svix->[$_], $webhookx->[$_]) } 0 .. $#$own;
+}
+
+# The rates of ngx_queues and NATS, from the first row with this name
+
+sub rates {
+    my ($name) = @_;
+
+    return map { (column($results, qr/^\Q$name\E$/, $_))[0] =~ s/.*\(|[,)]//gr } 1, 2;
+}
+
+sub readme_rates {
+    my ($own, $nats) = rates(@_);
+
+    return rounded($own) . ($own < $nats ? ' **(we lose)**' : ''), rounded($nats);
+}
+
+sub readme_ratio {
+    my ($ratio) = @_;
+
+    return rounded($ratio) . ($ratio > 1 ? ' **(we lose)**' : '');
+}
+
+my @node = column($node_cpu, qr/./, 1);
+my @python = column($python, qr/./, 1);
+my @webhooks = webhook_shares(qr/./);
+
+is_deeply(figure_rows($summary), [
+    [ 'Unbatched', readme_rates('Send 1') ],
+    [ 'In batches of 10', readme_rates('Send 10') ],
+    [ 'Unbatched, syncing every write as in the deployment guide', readme_rates('Send 1, fsync always') ],
+    [ 'Node.js package ÷ BullMQ', readme_ratio(min @node) . ', in batches',
+      readme_ratio(max @node) . ', with one sequential sender' ],
+    [ 'Python package ÷ Celery', readme_ratio(min @python), readme_ratio(max @python) ],
+    [ 'Signed push ÷ Svix or WebhookX', readme_ratio(min @webhooks) . ', for a backlog',
+      readme_ratio(max @webhooks) . ', with 1,000 endpoints' ],
+], "the README's tables");
+
+is_deeply([ (map { column($node_cpu, $_, 1) } qr/batchSize/, qr/sequential/),
+            map { webhook_shares($_) } qr/backlog/, qr/The same again/ ],
+          [ min(@node), max(@node), min(@webhooks), max(@webhooks) ], 'they name the best and worst loads');
+
+is_deeply([ $summary =~ /one sender reaches (\S+),/ ],
+          [ rounded(column($results, qr/^Jobs of 200 bytes, 1 sender/, 1)) ], 'the rate of one sender');
+
+is_deeply([ $summary =~ /NATS (?:JetStream )?(\d+\.\d+)/g ], [ uniq $results =~ /NATS (\d+\.\d+)/g ],
+          "NATS's versions");
+
+is_deeply([ $page =~ /accept (\S+) .* or (\S+) in batches/ ],
+          [ map { rounded((rates($_))[0]) } 'Send 1', 'Send 10' ], 'sends per second');
+
+is_deeply([ $page =~ /they take (\S+) times/g ],
+          [ map { rounded($_) } column($results, qr/^All CPU, minimal client/, 1) ], 'jobs without a package');
+
+my @shares = map { 100 * $_ } webhook_shares(qr/at a time|backlog|that hang/);
+
+is_deeply([ $page =~ /signed push takes (\d+)% to (\d+)%/ ], [ map { rounded($_) } min(@shares), max(@shares) ],
+          'beside webhook servers');
+
+# The lowest and highest ratio of each column, with losses in bold
+
+sub ranges {
+    my ($tables, $name, @columns) = @_;
+
+    return map {
+        my @ratios = column($tables, $name, $_);
+
+        join ' to ', map { $_ > 1 ? '**' . rounded($_) . '**' : rounded($_) } uniq min(@ratios), max(@ratios);
+    } @columns;
+}
+
+is_deeply(figure_rows($page =~ /^## The packages\n(.*?)^#/ms), [
+    [ 'Ten concurrent senders', ranges($node, qr/^Ten concurrent senders$/, 1, 3) ],
+    [ 'Batches of 100', ranges($node, qr/batchSize: 100/, 1, 3) ],
+    [ '100 jobs per second', ranges($node, qr/100 per second/, 1, 3) ],
+    [ 'Uneven handlers', ranges($node, qr/^Handlers/, 1, 3) ],
+    [ 'One sequential sender', ranges($node, qr/sequential/, 1, 3) ],
+    [ 'Idle queues', ranges($node, qr/idle/, 1, 3) ],
+    [ 'Ten concurrent senders', ranges($adapter, qr/^Ten/, 1, 3) ],
+    [ 'With a `completed` listener', ranges($adapter, qr/listener$/, 1, 3) ],
+    [ 'With that listener, 100 jobs per second', ranges($adapter, qr/100 per second/, 1, 3) ],
+    [ 'Without keeping completed jobs', ranges($adapter, qr/^Without/, 1, 3) ],
+    [ 'All loads', ranges($python, qr/./, 1, 3) ],
+    [ 'Redis memory per waiting job', ranges($node, qr/bytes per waiting job/, 3) ],
+    [ 'Median time from send to handler', ranges($node, qr/send to handler/, 3) ],
+], "the tables of the packages' results");
 
 my ($defaults) = slurp("$top/docs/examples/bullmq-switch/index.js") =~ /(settings\["\*"\] = .*)/
     or die "the switch has no defaults\n";
