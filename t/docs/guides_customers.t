@@ -186,7 +186,7 @@ is(sender('emit order.paid evt-6 6'), '', 'which fails no later event');
 $client->delete("$project/queues/other");
 is(sender('remove acme'), '', 'and it is repeated');
 
-# Adds an endpoint with the settings in a row of "Move from another sender".
+# Adds an endpoint with the settings in a row or list item of "Move from another sender".
 
 my $guide = slurp("$top/docs/webhooks/customers.md");
 my $key = 'Secret42' x 4;
@@ -194,7 +194,7 @@ my $key = 'Secret42' x 4;
 sub add_moved {
     my ($name, $row) = @_;
 
-    my ($settings) = $guide =~ /^\| [^|]*\Q$row\E.*?`(\{.*\})`/m;
+    my ($settings) = $guide =~ /^[|-] [^|\n]*\Q$row\E.*?`(\{.*\})`/m;
 
     spurt("$dir/run/moved.json", $settings =~ s/SECRET/whsec_$key/r);
 
@@ -230,7 +230,7 @@ $shell->run($change =~ s/NAME/changed/r . ' run/new.secret -p acme/shop',
 is($headers->{'x-hub-signature-256'}, 'sha256=' . hmac_sha256_hex($body, 'new-secret'),
    'a paused backlog gets the new secret');
 
-add_moved(redirects => 'a redirect after');
+add_moved(redirects => 'For a new endpoint');
 $endpoint->on('/redirects', { status => 302 });
 is(sender('test redirects'), "The endpoint returned 302.\n", 'a redirect counts as delivered');
 
