@@ -2,9 +2,10 @@
 // A method, option or event counts as working if another test of this folder uses it.
 
 import assert from "node:assert/strict"
-import { execFileSync } from "node:child_process"
+import { spawnSync } from "node:child_process"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { it } from "node:test"
+import { fileURLToPath } from "node:url"
 import { require } from "../node/helpers.mjs"
 import { BULLMQ, REFERENCES, differences, logged, manual, ours, setUp } from "./helpers.mjs"
 
@@ -136,7 +137,7 @@ it("what would stay on Redis throws", () => {
   assert.throws(() => new ours.Worker("a", "processor.js"), /sandboxed/)
 })
 
-it("the manual's grep finds unsupported calls, but neither supported ones nor dependencies", () => {
+it("the manual's script finds unsupported calls, but neither supported ones nor dependencies", () => {
   const unsupported = ['new QueueEvents("a")', "@InjectFlowProducer()", "throw new DelayedError()", "useWorkerThreads: true", "sent.waitUntilFinished(events)",
     "worker.getNextJob(token)", "job.moveToDelayed(1)", "job?.updateData({})", "delayedJob.promote()", "mail.setGlobalConcurrency(1)", "mail.obliterate()",
     "await this.mailQueue.client", "queue.getMetrics()", 'redis.keys("bull:*")', "lifo: true", "deduplication: { id, ttl: 5 }", "repeat: { every: 1000, limit: 3 }",
@@ -146,6 +147,13 @@ it("the manual's grep finds unsupported calls, but neither supported ones nor de
   const cwd = `${process.env.TMPDIR}/application`
   mkdirSync(`${cwd}/node_modules`, { recursive: true })
   for (const file of ["jobs.ts", "node_modules/index.js"]) writeFileSync(`${cwd}/${file}`, [...unsupported, ...supported].join("\n"))
-  assert.equal(execFileSync("bash", ["-c", /^grep [^`]*/m.exec(manual)[0]], { cwd, encoding: "utf8" }),
-    unsupported.map((line, index) => `./jobs.ts:${index + 1}:${line}\n`).join(""))
+  const env = { ...process.env, package: fileURLToPath(new URL("../../../src/clients/node", import.meta.url)) }
+  const check = (more = "") => {
+    const { status, stdout } = spawnSync("sh", ["-c", /^sh .*bullmq-check.*/m.exec(manual)[0] + more], { cwd, env, encoding: "utf8" })
+    return [status, stdout]
+  }
+  assert.deepEqual(check(), [1, unsupported.map((line, index) => `./jobs.ts:${index + 1}:${line}\n`).join("")])
+  assert.deepEqual(check(" src"), [2, ""])
+  writeFileSync(`${cwd}/jobs.ts`, supported.join("\n"))
+  assert.match(check().join(), /^0,Found no /)
 })
