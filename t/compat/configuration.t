@@ -50,10 +50,18 @@ sub loads {
     return;
 }
 
+sub localized {
+    my ($text) = @_;
+
+    $text =~ s/\blisten\s+\K80\b/127.0.0.1:8080/g;
+
+    return $example->text($text) =~ s/\blisten\s+127\.0\.0\.1:\K(\d+)/$example->port($1)/ger;
+}
+
 sub loads_in_http {
     my ($name, $text) = @_;
 
-    $text = $example->text($text) =~ s/\blisten\s+127\.0\.0\.1:\K(\d+)/$example->port($1)/ger;
+    $text = localized($text);
 
     return loads($name, sub { $server->configure(module => $_[0], http => $text) });
 }
@@ -71,18 +79,48 @@ for my $file (qw{two-hosts/nginx.conf several-nodes/node.conf},
 
 sub released { my ($path) = @_; return slurp(release_dir() . "/$path") || die "$path is missing\n" }
 
+# A block of the README is either a whole nginx.conf, or a fragment for its http block.
+
+sub readme_loads {
+    my ($setup) = @_;
+    my @blocks = released('README.md') =~ /^```nginx\n(.*?)^```/msg;
+    my @whole = grep { /^http \{/m } @blocks;
+    my @fragments = grep { !/^http \{/m } @blocks;
+
+    ok(scalar @fragments, 'the README has fragments');
+    ok(scalar @whole, 'and a whole nginx.conf') if release_at_least('0.9.0');
+
+    loads_in_http("the README's fragment $_", $setup . $fragments[$_ - 1]) for 1 .. @fragments;
+
+    for my $text (map { localized($_) } @whole) {
+        spurt($server->dir . "/$_", "$files{$_}\n", oct 600) for qw/queues.secret queues.keys/;
+
+        loads("the README's nginx.conf", sub {
+            spurt($server->dir . '/nginx.conf', "load_module $_[0]; pid nginx.pid; error_log stderr;\n"
+                                                . $text =~ s/^http \{\K/ access_log off;/mr);
+        });
+    }
+
+    return;
+}
+
 my $guides = released('docs/examples/debian/guides.conf');
 
 if (release_at_least('0.6.0')) {
-    my ($http, $locations) = released('docs/deploy.md') =~ /queues\.conf <<'END'\n(.*?)^END$/msg;
-    my ($readme) = released('README.md') =~ /^```nginx\n(.*?)^```/ms;
+    my $guide = released('docs/deploy.md');
+    my ($http, $locations) = $guide =~ /queues\.conf <<'END'\n(.*?)^END$/msg;
+
+    # Since 0.9.0, the guide writes this line to a separate file.
+
+    $http = "$1\n$http" if $guide =~ /echo '(queues_redis [^']+)' >/;
+
     my $setup = join '', $http =~ /^(queues_(?:redis|secret_file|api_keys) .*\n)/mg;
 
     spurt("$_/stripe.secret", "whsec_$secret\n", oct 600) for $etc, $server->dir;
     spurt($server->dir . '/proxy_params', 'proxy_set_header Host $host;');
 
     loads_in_http('the deployment guide', "$http server { listen 127.0.0.1:8081; $locations }");
-    loads_in_http('the README', $setup . $readme =~ s/listen \K80/127.0.0.1:8080/r);
+    readme_loads($setup);
     loads_in_http('the Debian file', $guides);
 
 } else {
