@@ -8,7 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Queen;
-use NgxQueues::Release;
+use NgxQueues::Release qw/release_at_least differences/;
 
 my $site = NgxQueues::Release->new;
 my $old = NgxQueues::Queen->new($site->server);
@@ -25,12 +25,18 @@ is(scalar @times, 900, 'the released node pops its messages');
 
 for my $period ([ @times[0, -1] ], [ @times[120, 270] ]) {
     my ($from, $to) = @$period;
-    my $response = $new->get('status/analytics', namespace => 'shop', interval => 'minute', from => $from, to => $to);
+    my @request = ('status/analytics', namespace => 'shop', interval => 'minute', from => $from, to => $to);
+    my $response = $new->get(@request);
     my %popped;
 
     $popped{s/:[\d.]+Z/:00.000Z/r}++ for grep { $from le $_ && $_ le $to } @times;
     is_deeply($response->{json}{dataPoints}, [ map { { timestamp => $_, messages => $popped{$_} } } sort keys %popped ],
               'the current node counts those of a period');
+
+    next if !release_at_least('0.9.0');
+
+    is_deeply([differences($old->get(@request)->{json}, $response->{json}, qr/^$/)], [],
+              'its response has everything that the release returns');
 }
 
 is($new->get('status/queues', limit => 1)->{body}, $old->get('status/queues', limit => 1)->{body},

@@ -8,7 +8,7 @@ import { describe, it } from "node:test"
 import { BULLMQ, HOUR, dataOf, event, fail, gate, ours, pick, proxied } from "../packages/bullmq/helpers.mjs"
 import { Queue as PackageQueue, require } from "../packages/node/helpers.mjs"
 
-const { NODE_PATH, RELEASE_DIR } = process.env
+const { NODE_PATH, RELEASE_DIR, SINCE_0_9 } = process.env
 const YEARLY = { pattern: "0 3 29 2 *", tz: "Europe/Berlin" }
 
 symlinkSync(dirname(require.resolve(`${BULLMQ}/package.json`)), `${NODE_PATH}/bullmq-original`)
@@ -16,6 +16,9 @@ symlinkSync(dirname(require.resolve(`${BULLMQ}/package.json`)), `${NODE_PATH}/bu
 // An application that upgrades the package keeps its copy of the folder bullmq-switch.
 const current = require(`${RELEASE_DIR}/docs/examples/bullmq-switch`)
 const release = require(`${RELEASE_DIR}/src/clients/node/bullmq`)
+
+// Before the upgrade, the folder gave the same defaults to the release's package.
+if (SINCE_0_9) release.settings["*"] = current.settings["*"]
 
 it("the release's folder loads the current package", () => {
   assert.deepEqual(pick(current, "Queue Worker settings"), pick(ours, "Queue Worker settings"))
@@ -29,7 +32,7 @@ function share(test, libraries, settings) {
   return libraries.map((library) => {
     library.settings[name] = settings
     const open = () => keep(new library.Queue(name))
-    return { open, queue: open(), work: (processor) => keep(new library.Worker(name, processor)) }
+    return { open, queue: open(), work: (processor, options) => keep(new library.Worker(name, processor, options)) }
   })
 }
 
@@ -126,6 +129,43 @@ for (const [title, ...libraries] of [["release to current", release, current], [
       await Promise.all([slow.upsertJobScheduler("a", YEARLY), editing.then(() => fast.upsertJobScheduler("b", YEARLY))])
       assert.deepEqual((await other.getJobSchedulers()).map(({ key }) => key).sort(), ["a", "b"])
     })
+
+    if (!SINCE_0_9) return
+
+    it("a repeatable job is listed, not added twice, and removed", async (test) => {
+      const [{ queue }, { queue: other }] = share(test, libraries)
+      const repeats = [[YEARLY], [{ every: 24 * HOUR }, "one"], [{ pattern: "0 0 3 1 1 *", key: "own" }]]
+      const addAll = async (each) => { for (const [repeat, jobId] of repeats) await each.add("report", 1, { repeat, jobId }) }
+      await addAll(queue)
+      const listed = await queue.getRepeatableJobs()
+      assert.deepEqual([listed.length, await other.getRepeatableJobs()], [repeats.length, listed])
+      await addAll(other)
+      assert.deepEqual(await queue.getRepeatableJobs(), listed)
+      for (const [repeat, jobId] of repeats) assert.equal(await other.removeRepeatable("report", repeat, jobId), true)
+      assert.deepEqual(await queue.getRepeatableJobs(), [])
+    })
+
+    it("the folder's defaults keep a completed job with its data and result", async (test) => {
+      const [{ queue, work }, { queue: other, work: workOther }] = share(test, libraries)
+      const worker = work(async () => 7)
+      const [{ id }] = await Promise.all([queue.add("a", { to: "€" }), event(worker, "completed")])
+      await worker.close()
+      // The other version's worker applies its settings to the queue, which must not drop the record.
+      await Promise.all([other.add("b"), event(workOther(async () => {}), "completed")])
+      const job = await other.getJob(id)
+      assert.deepEqual([await job.getState(), job.name, job.data, job.returnvalue], ["completed", "a", { to: "€" }, 7])
+    })
+
+    it("a changed delay and a custom backoff apply", async (test) => {
+      const [{ queue }, { queue: other, work }] = share(test, libraries)
+      await (await queue.add("a", 1, { jobId: "j", delay: HOUR, attempts: 2, backoff: { type: "own" } })).changeDelay(2 * HOUR)
+      const job = await other.getJob("j")
+      assert.equal(Math.round(job.delay / HOUR), 2)
+      await job.changeDelay(0)
+      const types = []
+      await event(work(fail, { settings: { backoffStrategy: (attemptsMade, type) => { types.push(type); return HOUR } } }), "failed")
+      assert.deepEqual([types, await queue.getJobState("j")], [["own"], "delayed"])
+    })
   })
 }
 
@@ -146,7 +186,7 @@ it("the release runs a job whose delay was changed, and retries it despite its c
   assert.deepEqual([job.id, job.data, await job.getState()], ["one", 1, "delayed"])
 })
 
-it("the release's folder keeps no completed jobs", async (test) => {
+it("the release's folder keeps no completed jobs", { skip: Boolean(SINCE_0_9) }, async (test) => {
   const [{ queue, work }] = share(test, [current])
   const [job] = await Promise.all([queue.add("a"), event(work(async () => {}), "completed")])
   assert.equal(await job.getState(), "unknown")

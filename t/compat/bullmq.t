@@ -16,6 +16,7 @@ plan skip_all => 'the release has no switch' if !release_at_least('0.8.0');
 my $server = NgxQueues::Server->new(workers => 2);
 
 local $ENV{RELEASE_DIR} = release_dir();
+local $ENV{SINCE_0_9} = release_at_least('0.9.0') ? 1 : '';
 
 node_test_ok($server, '../compat/bullmq');
 

@@ -101,7 +101,7 @@ while (my ($method, $path) = splice @routes, 0, 2) {
     @$_ = grep { $_->{check} eq 'no_aof' } @$_
         for map { $_->{json}{findings} // () } $path =~ /diagnostics/ ? @responses : ();
 
-    is_deeply([differences(@responses, qr/^(?:message|fix|error|requestId|timestamp)$/)],
+    is_deeply([differences(@responses, qr/^(?:message|fix|error|requestId|timestamp|from|to)$/)],
               [], "$method $path");
 }
 

@@ -103,6 +103,7 @@ location /v1/projects/ { queues_pubsub_api acme; }
 location /api/v1/      { queues_queen_api acme/shop; }
 location /metrics      { queues_queen_api acme/shop; }
 location = /health     { queues_queen_api acme/shop; }
+location = /status     { queues_queen_api acme/shop; }
 location = /prometheus { queues_metrics; }
 END
 }
