@@ -250,7 +250,7 @@ END
 sh('queuectl send first kept');
 
 for my $package (@packages) {
-    my $next = "$dir/" . (basename($package) =~ s/_\Q$version\E_/_$version+next_/r);
+    my $next = "$dir/" . (basename($package) =~ s/_\Q$version\E_/_${version}_next_/r);
 
     system("dpkg-deb -R $package $dir/next"
            . " && sed -i 's/^Version: .*/&+next/' $dir/next/DEBIAN/control"
