@@ -14,7 +14,7 @@ use NgxQueues::Process qw/free_port spurt slurp/;
 use NgxQueues::Queue;
 use NgxQueues::Server;
 
-my $s = NgxQueues::Server->new;
+my $s = NgxQueues::Server->new(keys => [ sha256_hex('qk_reader') . ' reader *.get *' ]);
 my $c = NgxQueues::Cli->new;
 my $file = $c->home . '/.config/queuectl/config';
 my $dir = $c->dir;
@@ -99,6 +99,17 @@ is(list({}, '--key-file', "$dir/key")->{out}, "q\n", 'a key file');
 is(list({ QUEUES_KEY_FILE => "$dir/key" })->{out}, "q\n", 'by the environment');
 $c->ok(qw/config set key-file/, "$dir/key");
 is(list()->{out}, "q\n", 'by the configuration');
+
+# glibc overwrites freed memory, so a message cannot name the file by accident.
+
+my %overwriting = (MALLOC_PERTURB_ => 65, GLIBC_TUNABLES => 'glibc.malloc.tcache_count=0');
+
+spurt("$dir/key", "qk_wrong\n");
+like(list(\%overwriting)->{err}, qr/rejected the key from \Q$dir\E\/key\.$/m, 'a wrong one names its file');
+spurt("$dir/key", "qk_reader\n");
+like($c->run({ env => \%overwriting }, qw/queues create other/)->{err}, qr/The key is from \Q$dir\E\/key\.$/m,
+     'so does one without the permission');
+spurt("$dir/key", $s->key . "\n");
 $c->ok(qw/config unset key-file/);
 
 chmod 0644, "$dir/key";

@@ -104,7 +104,7 @@ struct queuectl_s {
     const char                *endpoint_from;
     char                      *project;
     char                      *key;
-    const char                *key_from;
+    char                      *key_from;
     char                      *cacert;
     char                      *cacert_pem;
 

@@ -132,7 +132,6 @@ static queuectl_exit_e
 queuectl_config_key(queuectl_t *q, queuectl_settings_t *s)
 {
     int              i;
-    char            *path;
     const char      *p;
     queuectl_exit_e  rc;
 
@@ -157,20 +156,18 @@ queuectl_config_key(queuectl_t *q, queuectl_settings_t *s)
     for (i = 0; i < 3; i++) {
         if (places[i].key && places[i].key[0]) {
             q->key = queuectl_trimmed(places[i].key);
-            q->key_from = places[i].key_from;
+            q->key_from = queuectl_trimmed(places[i].key_from);
             break;
         }
 
         if (places[i].file && places[i].file[0]) {
-            path = queuectl_trimmed(places[i].file);
-            rc = queuectl_settings_secret(path, &q->key);
-            free(path);
+            q->key_from = queuectl_trimmed(places[i].file);
+            rc = queuectl_settings_secret(q->key_from, &q->key);
 
             if (rc != QUEUECTL_OK) {
                 return rc;
             }
 
-            q->key_from = places[i].file;
             break;
         }
     }

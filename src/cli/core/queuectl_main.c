@@ -200,6 +200,7 @@ main(int argc, char **argv)
     free(q.endpoint);
     free(q.project);
     free(q.key);
+    free(q.key_from);
     free(q.cacert);
     free(q.cacert_pem);
     free(q.given);
