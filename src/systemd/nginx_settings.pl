@@ -1,0 +1,65 @@
+#!/usr/bin/perl
+#
+# Reads the output of "nginx -T", and prints four lines: the workers' user and group,
+# the addresses of queues_redis, and queues_backlog_path. A missing one is empty.
+
+use strict;
+use warnings;
+
+my $QUOTED = qr/"((?:[^"\\]+|\\.)*+)"|'((?:[^'\\]+|\\.)*+)'/s;
+my $BARE = qr/((?:\$\{|\\.|[^\s;{])++)/s;
+
+# Records the arguments of each directive's first use outside the blocks of a map or
+# a server, where the same word can be a key.
+
+sub read_file {
+    my ($text, $directives) = @_;
+
+    my (@words, @blocks);
+
+    while ($text =~ /\G\s*(?:\#[^\n]*|([;{}])|$QUOTED|$BARE)/g) {
+        my ($end, $word) = ($1, $2 // $3 // $4);
+
+        push @words, $word =~ s/\\(["'\\])/$1/gr if defined $word;
+        next if !defined $end;
+
+        my ($name, @arguments) = splice @words;
+
+        if ($end eq '{') {
+            push @blocks, $name // '';
+        } elsif ($end eq '}') {
+            pop @blocks;
+        } elsif (@arguments && !grep { $_ ne 'http' } @blocks) {
+            $directives->{$name} //= \@arguments;
+        }
+    }
+
+    return;
+}
+
+# One spelling for each address, without a URL's password
+
+sub normal_address {
+    my ($address) = @_;
+
+    return $address =~ s{^unix:/var/run/}{unix:/run/}r if $address =~ /^unix:/;
+
+    my ($host) = $address =~ m{^[a-z]+://(?:.*@)?([^/?#]*)}is;
+
+    $host //= $address;
+    $host =~ s/^localhost(?=:|\z)/127.0.0.1/i;
+    $host .= ':6379' if $host !~ /:\d+\z/;
+
+    return $address =~ m{^(?:redis|valkey)s://}i ? "$host (TLS)" : $host;
+}
+
+my %directives;
+my $dump = do { local $/ = undef; readline STDIN };
+
+read_file($_, \%directives) for split /^# configuration file .*:$/m, $dump;
+
+my ($user, $group) = @{ $directives{user} // [] };
+
+print map { ($_ // '') . "\n" } $user, $group // $user,
+    join(' ', map { normal_address($_) } @{ $directives{queues_redis} // [] }),
+    $directives{queues_backlog_path}[0];

@@ -1,0 +1,144 @@
+# shellcheck shell=bash
+#
+# The functions that every script has in the container of NgxQueues::SystemdHost.
+
+export QUEUES_URL=http://127.0.0.1:8080 QUEUES_PROJECT=acme/shop QUEUES_KEY=qk_admin
+
+# What Debian's packages and ours would install. t/deb has the real ones.
+
+prepare() {
+    local name
+
+    install -d /etc/nginx/conf.d /etc/systemd/system /var/lib/nginx /var/log/nginx /usr/share/ngx-queues
+    install -d -m 2770 -o redis -g redis /etc/redis /var/lib/redis
+    install -m 644 ngx_queues_module.so /usr/lib/
+    install queuectl /usr/bin/
+
+    cp systemd/* /usr/share/ngx-queues/
+    sed -i 's|/usr/local/sbin/|/usr/sbin/|' /usr/share/ngx-queues/*.{conf,service}
+    mv /usr/share/ngx-queues/*.{service,timer} /usr/lib/systemd/system/
+
+    for name in setup restore backup trim-aof; do
+        ln -sf /usr/share/ngx-queues/queues-$name /usr/sbin/
+    done
+
+    install -m 640 -o redis -g redis /dev/stdin /etc/redis/redis.conf <<'END'
+bind 127.0.0.1
+dir /var/lib/redis
+unixsocket /run/redis/redis.sock
+END
+
+    cat >/etc/nginx/nginx.conf <<'END'
+user www-data;
+pid /run/nginx.pid;
+error_log /var/log/nginx/error.log warn;
+load_module /usr/lib/ngx_queues_module.so;
+
+events {}
+
+http {
+    include /etc/nginx/conf.d/*.conf;
+    server { listen 127.0.0.1:80; return 200 "the shop\n"; }
+}
+END
+
+    # The tests start units more often than systemd allows.
+
+    printf '[Manager]\nDefaultStartLimitIntervalSec=0\n' >/etc/systemd/system.conf
+    systemctl daemon-reload
+    systemctl start nginx
+}
+
+# Every message of the queue "jobs" has a file.
+
+write_queues_conf() {
+    (umask 077; echo 0123456789abcdef0123456789abcdef0123456789abcdef >/etc/nginx/queues.secret)
+    (umask 077; echo "$(printf %s "$QUEUES_KEY" | sha256sum | cut -c -64) admin * *" >/etc/nginx/queues.keys)
+
+    cat >/etc/nginx/conf.d/queues.conf <<END
+queues_secret_file queues.secret;
+queues_api_keys queues.keys;
+queues_backlog_path ${BACKLOG:-/var/lib/nginx/queues} min_free=0;
+queues_backlog acme/* disk after=0;
+queues_queue acme/shop/jobs;
+server { listen 127.0.0.1:8080; location / { queues_api; } }
+END
+}
+
+configure_queues() {
+    write_queues_conf
+    systemctl restart nginx
+}
+
+await() {
+    until "$@" >/dev/null 2>&1; do
+        sleep 0.05
+    done
+}
+
+# send WORD [QUEUE]
+
+send() {
+    await queuectl --retries 0 queues get "${2:-jobs}"
+    echo "$1 $(head -c 900 /dev/urandom | base64 -w 0)" | queuectl send "${2:-jobs}" - >/dev/null
+}
+
+# Receives the messages, and prints their words.
+
+receive() {
+    await queuectl --retries 0 backlog adopt --yes
+    queuectl receive jobs --max 10 --ack --raw | awk NF | cut -d ' ' -f 1 | paste -s -d ' '
+}
+
+redis() {
+    redis-cli -s /run/redis-queues/redis.sock "$@"
+}
+
+back_up() {
+    systemctl start queues-backup
+    printf '%s\n' /var/backups/queues/*.rdb | tail -n 1
+}
+
+site() {
+    curl -sS http://127.0.0.1/
+}
+
+# Leaves only what the manual says to keep: /etc/nginx and the backups.
+
+become_new_machine() {
+    systemctl -q disable --now redis-server@queues queues-backup.timer
+    rm -rf /etc/redis/redis-queues.conf /etc/systemd/system/{redis-server@queues,queues-backup}.service.d \
+        /var/lib/redis-queues "${BACKLOG:-/var/lib/nginx/queues}"
+    chown -R 4711:4711 /var/backups/queues
+    systemctl daemon-reload
+    systemctl restart nginx
+}
+
+# The guide of 0.9.0, with the given port
+
+set_up_with_port() {
+    queues-setup
+    sed -i "s/^port 0/bind 127.0.0.1\nport $1/" /etc/redis/redis-queues.conf
+    sed -i '/^ExecStartPost=/d' /etc/systemd/system/redis-server@queues.service.d/queues.conf
+    echo "queues_redis 127.0.0.1:$1;" >/etc/nginx/conf.d/queues-redis.conf
+    systemctl daemon-reload
+    systemctl restart redis-server@queues
+}
+
+# The queues in Debian's main Redis, beside an application's key
+
+share_redis() {
+    systemctl start redis-server
+    redis-cli set cart books
+    printf 'queues_redis 127.0.0.1:6379;\nqueues_redis_database 5;\n' >/etc/nginx/conf.d/queues-redis.conf
+    install -d -m 700 -o redis -g redis /var/backups/queues
+}
+
+# What a rejected command must leave as it is
+
+state() {
+    find /etc/nginx /etc/redis /etc/systemd/system -type f -exec cksum {} + -o -print | sort
+    find /var/backups /var/lib/redis* -mindepth 1 -printf '%p %i %U\n' | sort
+    find /var/lib/nginx -path '*/acme/*' | sort
+    systemctl show -p Id,ActiveState,InvocationID nginx redis-server redis-server@queues queues-backup.timer
+}

@@ -1,0 +1,14 @@
+#!/usr/bin/perl
+
+# queues-restore is killed on a machine that is new, and has 0.9.0's /etc/nginx.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::RestoreKills 'check_kills';
+
+check_kills('become_new_machine; echo "queues_redis 127.0.0.1:6479;" >/etc/nginx/conf.d/queues-redis.conf', 'missing');
+
+done_testing;
