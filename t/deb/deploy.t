@@ -2,6 +2,7 @@
 
 # Follows docs/deploy.md twice on a machine that already serves a site, adds the
 # systemd examples, and takes it through outages, a reboot, a full disk and a restore.
+# A new machine then replaces it.
 
 use strict;
 use warnings;
@@ -62,7 +63,10 @@ subtest 'the first time' => sub {
 
     is(main_redis(), $before, "the application's Redis has the same configuration, data and process");
     is(sh("$redis_cli config get appendfsync"), "appendfsync\nalways\n", "the queues' Redis syncs each write");
-    like(sh('ss -Hltn sport 6479'), qr/\A\S.* 127\.0\.0\.1:6479 .*\n\z/, 'and listens on loopback');
+    is(sh("$redis_cli config get port"), "port\n0\n", 'and has no port');
+    like(sh("runuser -u nobody -- $redis_cli ping || true"), qr/Permission denied/, 'other users cannot reach it');
+    like(sh('systemctl is-active queues-backup.timer; ls /var/backups/queues'), qr/\Aactive\ndump-.*\.rdb$/m,
+         'the backups have started');
     unlike(sh('id www-data'), qr/redis/, 'nginx cannot read its files');
 
     is(status($jobs, '~/queues.key'), 200, "the API wins over the site's regex location");
@@ -213,47 +217,48 @@ subtest 'the disk is full' => sub {
 
 subtest 'backups' => sub {
     my $long = 'queuectl --project acme/long';
-    my $restore = sub { sh(block('docs/operate/backup.md', $_[0])) };
     my $receive = 'until queuectl queues get restored; do sleep 1; done &>/dev/null; '
                   . 'queuectl receive restored --max 10 --ack --raw';
+    my $latest = 'ls /var/backups/queues/dump-*.rdb | tail -n 1';
 
     sh("$redis_cli config rewrite");
-    sh(block('docs/examples/systemd/README.md', qr/queues-backup\.timer/));
     sh("queuectl queues create restored; queuectl send restored saved; $long queues create long");
     sh("seq 1000 | base64 -w0 | $long send long -");
 
-    my $count = 'ls /var/backups/queues/dump-*.rdb | wc -l';
-    my $next = 1 + sh($count);
+    my $previous = $machine->back_up;
 
     sh(q{date -s '+66 minutes'});
-    $machine->eventually($count, qr/\A$next$/, 'the timer makes a backup');
+    $machine->eventually($latest, qr/\A(?!\Q$previous\E)/, 'the timer makes a backup');
 
-    $restore->(qr/auto-aof-rewrite-percentage 0/);
+    my $snapshot = sh($latest) =~ s/\n//r;
+    my $before = main_redis();
+
     sh('queuectl send restored later; rm -r /var/lib/nginx/queues/*');
+    $machine->restore($snapshot);
+    sh(block('docs/operate/backup.md', qr/backlog adopt/));
 
-    $restore->($_) for qr/\.backlog/, qr/dump\.rdb/;
-    sh('systemctl start nginx');
-    $restore->(qr/backlog adopt/);
-
-    is(sh($receive), "saved\n", 'a snapshot is restored');
-    is(sh("$long receive long --ack --raw | base64 -d"), sh('seq 1000'), 'with the backlog directory');
+    is(sh($receive), "saved\n", 'with its message');
+    is(sh("$long receive long --ack --raw | base64 -d"), sh('seq 1000'), 'and the backlog directory');
+    is(main_redis(), $before, "the application's Redis is unchanged");
 
     sh('queuectl send restored new');
     $machine->cut_power;
     $machine->boot;
     is(sh($receive), "new\n", 'later messages survive a power cut');
-
-    my $before = main_redis();
-
-    $restore->(qr/\.manifest/);
-    is(sh($receive), "saved\n", 'a copy of the append-only file is restored');
-    is(main_redis(), $before, "the application's Redis is unchanged");
 };
+
+my $saved = $machine->save_for_new_machine;
 
 sh('sed -i /snippets/d /etc/nginx/sites-enabled/shop; rm /etc/nginx/conf.d/backlog.conf');
 sh(block('docs/install/install.md', qr/apt-get purge/) . 'systemctl restart nginx');
 is(sh("curl -sS $site/"), "the shop\n", 'the site works after the module is removed');
 
 is_deeply([$machine->unused_steps], [], 'every block of the page was used');
+
+$machine->cut_power;
+
+subtest 'a new machine' => sub {
+    NgxQueues::Deployment->new->replace_machine($saved);
+};
 
 done_testing;

@@ -62,10 +62,12 @@ printf '%s\n' 'unixsocket /run/redis/redis.sock' 'unixsocketperm 770' >>/etc/red
 systemctl daemon-reload
 systemctl restart redis-server nginx
 END
-    $machine->sh(block('docs/examples/systemd/README.md', qr/queues-backup\.timer/));
+    $machine->sh(block('docs/examples/systemd/README.md', qr/enable --now/));
+
+    my $snapshot = $machine->back_up;
+
     $machine->eventually('queuectl send kept later --json', qr/"messageId"/, 'a message follows the backup');
-    $machine->sh(block('docs/operate/backup.md', qr/dump\.rdb/)
-                 =~ s/redis-server\@queues/redis-server/gr =~ s/redis-queues/redis/gr);
+    $machine->restore($snapshot, '--unit redis-server');
 
     $machine->cut_power_with_zeros('redis-server', '/var/lib/redis');
     is($machine->sh('queuectl receive kept --max 10 --ack --raw'), "earlier\n", 'the backup is restored');

@@ -1,13 +1,13 @@
 #!/usr/bin/perl
 
-# Backup and restore as docs/operate/backup.md has them: the snapshots of
-# src/systemd/queues-backup and a copy of the append-only file, in the
-# middle of traffic, brought back by the commands of the page. What was there at
-# the moment of the copy is there again; what handles do after that.
+# What a backup of src/systemd/queues-backup has, in the middle of traffic, and what
+# handles and the backlog directory do after its restore. t/systemd tests the program
+# that restores it, which needs systemd.
 
 use strict;
 use warnings;
 
+use File::Copy 'copy';
 use File::Path 'remove_tree';
 use List::Util 'uniq';
 use Test::More;
@@ -18,7 +18,7 @@ use NgxQueues::Process qw/slurp spawn reap/;
 use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
-my $e = NgxQueues::Example->new('debian', systemctl => 1);
+my $e = NgxQueues::Example->new('debian');
 my $url = 'http://127.0.0.1:8080/v1';
 my $P = "$url/organizations/acme/projects/shop";
 my $backups = "$e->{dir}/var/backups/queues";
@@ -48,14 +48,23 @@ sub backup {
     } }, "$top/src/systemd/queues-backup", $backups, 2), 60);
 }
 
-# The page's commands, with its replacements for Debian's main Redis. t/deb/deploy.t
-# runs them as printed.
+sub latest { return (glob "$backups/dump-*.rdb")[-1] }
 
-sub step {
-    my ($pattern) = @_;
+sub restore_directory {
+    $e->stop('nginx');
+    remove_tree($backlog);
 
-    return block('docs/operate/backup.md', $pattern)
-        =~ s/redis-server\@queues/redis-server/gr =~ s/redis-queues/redis/gr;
+    return system('cp', '-a', latest() =~ s/rdb\z/backlog/r, $backlog) == 0 || die "cp: $?\n";
+}
+
+sub restore_redis {
+    my $data = "$e->{dir}/var/lib/redis";
+
+    $e->kill('redis');
+    remove_tree("$data/appendonlydir");
+    copy(latest(), "$data/appendonly.aof") or die "copy: $!\n";
+
+    return $e->redis_start('redis');
 }
 
 # a call, again while Redis is being found
@@ -107,8 +116,8 @@ sub acknowledge {
     return $r->{ok} ? 'ok' : $r->{error};
 }
 
-for my $way (qw/snapshot file/) {
-    my ($queue, $fifo) = ("work-$way", "line-$way");
+subtest 'a snapshot' => sub {
+    my ($queue, $fifo) = qw/work line/;
 
     call('queues', qq({"name":"$queue"}));
     call('queues', qq({"name":"$fifo","kind":"fifo"}));
@@ -122,25 +131,18 @@ for my $way (qw/snapshot file/) {
 
     acknowledge($done);
 
-    my $packed = $way x 200;
+    my $packed = 'snapshot' x 200;
 
-    call('queues', qq({"name":"packed-$way"}));
-    call("queues/packed-$way/messages", qq({"body":"$packed"}));
+    call('queues', '{"name":"packed"}');
+    call('queues/packed/messages', qq({"body":"$packed"}));
 
-    if ($way eq 'snapshot') {
-        my $out = "$e->{dir}/backup.out";
-        my $status = backup($out);
+    my $out = "$e->{dir}/backup.out";
+    my $status = backup($out);
 
-        is($status, 0, 'the backup') or diag(slurp($out));
-        like(slurp($out), qr{^\Q$backups\E/dump-\d+T\d+Z\.rdb$}m,
-             'it says where');
-        is((stat glob "$backups/*.rdb")[2] & 077, 0, 'for its owner alone');
-
-    } else {
-        $e->script('a copy of the file', step(qr/auto-aof-rewrite-percentage 0/));
-        like($e->redis_cli('redis', qw/CONFIG GET auto-aof-rewrite-percentage/),
-             qr/\b100\b/, 'rewrites go on');
-    }
+    is($status, 0, 'the backup') or diag(slurp($out));
+    like(slurp($out), qr{^\Q$backups\E/dump-\d+T\d+Z\.rdb$}m,
+         'it says where');
+    is((stat glob "$backups/*.rdb")[2] & 077, 0, 'for its owner alone');
 
     # after the copy: lost, but for what is only known by handles
 
@@ -149,18 +151,13 @@ for my $way (qw/snapshot file/) {
 
     acknowledge($gone);
     call("queues/$queue/messages", '{"body":"late"}');
-    $e->kill('redis');
 
-    if ($way eq 'snapshot') {
-        is(scalar(() = glob "$backlog/acme/shop/*/*"), 1, 'one message is on disk');
-        remove_tree($backlog);
-        $e->script('restore the directory', step(qr/\.backlog/));
-    }
+    is(scalar(() = glob "$backlog/acme/shop/*/*"), 1, 'one message is on disk');
+    restore_directory();
+    restore_redis();
+    $e->nginx_start('nginx');
 
-    $e->script("restore a $way", step($way eq 'snapshot' ? qr/dump\.rdb/ : qr/\.manifest/));
-    $e->nginx_start('nginx') if $way eq 'snapshot';
-
-    is(bodies("packed-$way"), $packed, 'the message on disk is intact');
+    is(bodies('packed'), $packed, 'the message on disk is intact');
     is(acknowledge($held), 'ok', 'a handle of before the copy is good');
     is(acknowledge($held), 'receipt_handle_stale', 'once');
     is(acknowledge($done), 'receipt_handle_stale', 'what was done stays done');
@@ -178,9 +175,9 @@ for my $way (qw/snapshot file/) {
     $e->stop('redis');
     $e->redis_start('redis');
     is(bodies($queue), 'new', 'a restart keeps it');
-}
+};
 
-# The page's steps after the loss of the directory, of Redis, and of both
+# The page's last step after the loss of the directory, of Redis, and of both
 
 sub queuectl {
     my ($name, $commands) = @_;
@@ -203,16 +200,10 @@ for my $lost (qw/directory redis both/) {
         or diag(slurp("$e->{dir}/backup.out"));
     call("queues/$queue/messages", qq({"body":"$later"}));
 
-    $e->kill('redis') if $lost ne 'directory';
-
-    if ($lost ne 'redis') {
-        remove_tree($backlog);
-        $e->script('restore the directory', step(qr/\.backlog/));
-    }
-
-    $e->script('restore Redis', step(qr/dump\.rdb/)) if $lost ne 'directory';
+    restore_directory() if $lost ne 'redis';
+    restore_redis() if $lost ne 'directory';
     $e->nginx_start('nginx') if $lost ne 'redis';
-    queuectl('finish the restore', step(qr/backlog adopt/));
+    queuectl('finish the restore', block('docs/operate/backup.md', qr/backlog adopt/));
 
     is(bodies($queue), $saved, "$lost: the saved message is delivered");
     is($e->curl("$P/queues/$queue-dead", @key)->{json}{counts}{visible},
@@ -225,19 +216,6 @@ for my $lost (qw/directory redis both/) {
              "queuectl --project acme/shop queues delete $queue --yes\n"
              . "queuectl --project acme/shop queues delete $queue-dead --yes\n");
 }
-
-# Without a backup, a restore must not leave an empty Redis.
-
-call('queues', '{"name":"kept"}');
-call('queues/kept/messages', '{"body":"kept"}');
-
-for my $pattern (qr/dump\.rdb/, qr/\.manifest/) {
-    my $restore = step($pattern) =~ s{/var/backups/queues}{/var/backups/none}gr;
-
-    like($e->script('restore nothing', "set +e\n$restore"), qr/No such file/, 'the backup is missing');
-}
-
-is(bodies('kept'), 'kept', 'and Redis is unchanged');
 
 # old copies go
 

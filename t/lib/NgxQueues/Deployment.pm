@@ -12,6 +12,7 @@ use strict;
 use warnings;
 
 use parent 'NgxQueues::Machine';
+use mro;
 
 use Digest::SHA 'hmac_sha256_hex';
 use JSON::PP 'encode_json';
@@ -30,7 +31,7 @@ my $top = $NgxQueues::Process::top;
 sub new {
     my ($class, %version) = @_;
 
-    my $self = $class->SUPER::new;
+    my $self = $class->next::method;
 
     $self->copy(map { "$top/t/deb/$_" } qw/site application.py/);
     $self->sh('bash site');
@@ -91,7 +92,7 @@ sub follow {
     my ($self, $redis) = @_;
 
     $self->sh($self->step($_)) for qr/^apt-get/, qr/keys create admin/;
-    $self->sh($redis // $self->step(qr/appendonly/));
+    $self->sh($redis // $self->step(qr/appendonly|^queues-setup/));
     $self->sh($self->step(qr/^queues_secret_file /m));
 
     my $include = $self->step(qr/\Ainclude /) =~ s/\n//r;
@@ -226,6 +227,85 @@ sub drain {
     return map {
         $self->eventually("queuectl queues get $_ --json", qr/"counts":\{(?:"\w+":0,?)+\}/, "$_ is empty");
     } qw/jobs inbox/;
+}
+
+sub has_valid_signatures {
+    my ($self) = @_;
+
+    my $secret = $self->secret('/etc/nginx/stripe.secret');
+
+    return is(join(' ', grep { !/^t=(\d+),v1=(\w+)\|(.*)/ || $2 ne hmac_sha256_hex("$1.$3", $secret) }
+                        split /\n/, $self->sh(query('SELECT signature, body FROM webhooks'))),
+              '', "the application verifies the webhooks' signatures");
+}
+
+# Returns the path of the new snapshot.
+
+sub back_up {
+    my ($self) = @_;
+
+    return $self->sh('systemctl start queues-backup; ls /var/backups/queues/*.rdb | tail -n 1') =~ s/\n\z//r;
+}
+
+# The commands of "Restore Redis", on a terminal
+
+sub restore {
+    my ($self, $snapshot, $options) = @_;
+
+    my $page = 'docs/operate/backup.md';
+    my $command = block($page, qr/\.rdb/) =~ s{/var/\S+\n}{$snapshot}r . ' ' . ($options // '');
+
+    like($self->sh(block($page, qr/^queues-restore$/m)), qr/ \d+ +\d+  \Q$snapshot\E$/m, 'the snapshot is listed');
+
+    return like($self->sh("echo y | script -qec '$command' /dev/null"), qr/^Restored /m, 'and restored');
+}
+
+# Backs up a webhook and a job that wait, and returns what "Restore on a new machine" needs.
+
+sub save_for_new_machine {
+    my ($self) = @_;
+
+    my %saved;
+
+    $self->sh('systemctl stop shop-worker; queuectl subscriptions pause inbox');
+    $self->send_test_webhooks('messageId');
+    ($saved{job}) = $self->sh($self->step(qr/jobs\.send/) =~ s/jobs\.result\((.*)\)\)/$1)/r) =~ /(\S+)/;
+    $saved{snapshot} = $self->back_up;
+
+    $self->sh('tar -cf saved.tar -C / etc/nginx var/backups/queues');
+    $saved{archive} = $self->fetch('saved.tar');
+
+    return \%saved;
+}
+
+# Follows that section, with a webhook that this machine spools beforehand. For a shared
+# Redis, the option "shared" has the commands that prepare it.
+
+sub replace_machine {
+    my ($self, $saved, %options) = @_;
+
+    $self->sh($self->step(qr/^apt-get/));
+    $self->copy($saved->{archive});
+    $self->sh('rm -r /etc/nginx; tar -xf saved.tar -C / --no-same-owner');
+
+    if ($options{shared}) {
+        $self->sh("systemctl stop nginx\n$options{shared}");
+    } else {
+        $self->with_reload("systemctl reload nginx\n");
+        $self->send_test_webhooks('spooled');
+    }
+
+    $self->sh(block('docs/operate/backup.md', qr/keys create/));
+    $self->restore($saved->{snapshot}, $options{shared} && '--unit redis-server');
+    $self->eventually($self->step(qr/doctor/), qr/^No problems found/m, 'queuectl works with the new key');
+    $self->with_reload($self->step(qr/^ExecStart/m));
+
+    $self->sh('queuectl subscriptions resume inbox');
+    $self->delivered($options{shared} ? 1 : 2);
+    $self->has_valid_signatures;
+
+    return $self->eventually(qq{curl -sS -H "Authorization: Bearer \$(cat queues.key)" $SITE$JOBS/messages/$saved->{job}},
+                             qr/Welcome, user 7/, "the backup's job runs");
 }
 
 # A power cut that leaves zeros at the end of a Redis's append-only file

@@ -138,4 +138,14 @@ sub copy {
     return $self->over_ssh('scp', @files, 'root@127.0.0.1:') == 0 || die "scp: $self->{out}\n";
 }
 
+# Copies a file out of /root, and returns its path.
+
+sub fetch {
+    my ($self, $name) = @_;
+
+    $self->over_ssh('scp', "root\@127.0.0.1:$name", $self->{dir}) == 0 or die "scp: $self->{out}\n";
+
+    return "$self->{dir}/$name";
+}
+
 1;
