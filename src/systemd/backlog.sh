@@ -48,6 +48,19 @@ total_size() {
     perl -0 -ne '/(\d+)/; $total += ($1 + 4095) & ~4095; END { print $total // 0 }'
 }
 
+# queues-backup records this number since 0.10.0, and so shows an interrupted transfer.
+
+require_complete_copy() {
+    local expected actual
+
+    expected=$(in_backlog_copy cat backup.bytes 2>/dev/null) || return 0
+    actual=$(in_backlog_copy find . -mindepth 2 -type f -printf '%s\n' | awk '{ sum += $1 } END { printf "%.0f", sum }')
+
+    [ "$actual" = "$expected" ] \
+        || die "$backlog_copy has $actual of its ${expected//[^0-9]/} bytes; copy it again." \
+               'To restore what is there, delete its file backup.bytes.'
+}
+
 # Sets restores_backlog if there is anything to do.
 
 check_backlog() {
@@ -63,6 +76,8 @@ check_backlog() {
 
     [ -z "$special" ] \
         || die "$backlog_copy/$(printf %q "$special") is a link, or its directory's owner cannot read it; correct that."
+
+    require_complete_copy
 
     # queues-backup also copies a directory that nginx does not use.
 

@@ -13,10 +13,19 @@ has_snapshots() {
 # A drop-in, because an upgrade overwrites the unit.
 
 set_backup_backlog() {
-    local drop_in=/etc/systemd/system/$BACKUP_SERVICE.d/backlog.conf escaped
+    local drop_in=/etc/systemd/system/$BACKUP_SERVICE.d/backlog.conf environment escaped
 
-    [[ $backlog_dir == /* && ${backlog_dir%/} != /var/lib/nginx/queues ]] || return 0
-    [[ $(unit_property "$BACKUP_SERVICE" Environment) != *BACKLOG_DIR=* ]] || return 0
+    [[ $backlog_dir == /* ]] || return 0
+    environment=$(unit_property "$BACKUP_SERVICE" Environment)
+
+    if [[ $environment == *BACKLOG_DIR=* ]]; then
+        [[ $environment == *"BACKLOG_DIR=${backlog_dir%/}"* ]] \
+            || warn "the backups will fail, because their BACKLOG_DIR is not $backlog_dir; see \"systemctl cat $BACKUP_SERVICE\"."
+
+        return 0
+    fi
+
+    [ "${backlog_dir%/}" != /var/lib/nginx/queues ] || return 0
 
     escaped=$(sed 's/["\\]/\\&/g; s/%/%%/g' <<<"$backlog_dir")
 
@@ -34,7 +43,7 @@ prepare_backups() {
     # Copies from another machine have another owner, and could not be rotated.
 
     if [ -d "$BACKUPS" ] && [ -n "$(find "$BACKUPS/" ! -user "$user" -print -quit)" ]; then
-        chown -hR "$user:" "$BACKUPS/" || die "cannot give $BACKUPS to $user, who makes the backups; correct its mount."
+        chown -hR "$user:" "$BACKUPS/" || warn "the backups will fail, because $user cannot own $BACKUPS; correct its mount."
     fi
 
     set_backup_backlog
@@ -44,8 +53,12 @@ start_backup_timer() {
     systemctl start "$BACKUP_TIMER" || die "$BACKUP_TIMER does not start; see \"systemctl status $BACKUP_TIMER\"."
 }
 
-report_missing_backups() {
-    is_enabled "$BACKUP_TIMER" \
-        || echo 'This machine makes no backups. If it runs the Redis, see "Start the backups" in' \
-                'docs/examples/systemd/README.md.'
+report_backups() {
+    if ! is_enabled "$BACKUP_TIMER"; then
+        echo 'This machine makes no backups. If it runs the Redis, see "Start the backups" in' \
+             'docs/examples/systemd/README.md.'
+
+    elif systemctl -q is-failed "$BACKUP_SERVICE"; then
+        warn "the last backup has failed or was interrupted; see \"journalctl -u $BACKUP_SERVICE\"."
+    fi
 }

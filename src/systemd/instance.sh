@@ -95,11 +95,12 @@ plan_redis_file() {
         || die "nginx does not take queues_redis from $NGINX_REDIS_FILE; include conf.d/*.conf in its \"http\" block."
 }
 
-# All checks of set_up_instance, for the selected instance
+# All checks for the functions below, on the selected instance
 
 plan_instance() {
     command -v rsync >/dev/null || die 'the backups need rsync; run "apt-get install rsync".'
-    has_unit "$BACKUP_TIMER" || die "systemd has no $BACKUP_TIMER; install libnginx-mod-http-queues, or unmask the timer."
+    has_unit "$BACKUP_TIMER" \
+        || die "systemd has no $BACKUP_TIMER; unmask it, or install the package or the files of docs/examples/systemd/README.md."
 
     [ "$redis_conf" = "$INSTANCE_CONF" ] \
         || die "$INSTANCE reads $redis_conf instead of $INSTANCE_CONF; remove that change of its unit."
@@ -109,6 +110,10 @@ plan_instance() {
 
     plan_redis_file
     require_nginx_user
+
+    has_instance_conf || [ "$nginx_login" = none ] \
+        || die "nginx logs in to Redis, but a new Redis has no password or users. Copy $INSTANCE_CONF" \
+               "and any ACL file from the old machine, or remove the credentials from nginx."
 
     [[ $nginx_group =~ ^[[:alnum:]_][[:alnum:]._-]*$ ]] \
         || die "a unit cannot name nginx's group \"$nginx_group\"; choose another in nginx's \"user\" directive."
@@ -127,27 +132,22 @@ create_instance_files() {
     fi
 
     has_instance_conf || write_file "$INSTANCE_CONF" 640 "$(default_instance_conf)" as_redis
+    mkdir -p "$BACKUPS"
     systemctl daemon-reload
 }
 
-# Redis is enabled after the timer, and nginx gets its address last. So if both are
-# done, the setup is complete.
+# An enabled instance is complete, so this follows its start.
 
-set_up_instance() {
-    create_instance_files
-    start_redis
-    mkdir -p "$BACKUPS"
-    prepare_backups
-
-    has_snapshots || systemctl start "$BACKUP_SERVICE" \
-        || die "the first backup has failed; see \"journalctl -u $BACKUP_SERVICE\"."
-
+enable_instance() {
     start_backup_timer
     systemctl -q enable --no-reload "$BACKUP_TIMER"
     systemctl -q enable "$INSTANCE"
     sync -f /etc/systemd/system
+}
 
-    if [ -n "$new_redis_file" ]; then
-        write_file "$NGINX_REDIS_FILE" "$(stat -L -c %a "$NGINX_REDIS_FILE" 2>/dev/null || echo 644)" "$new_redis_file"
-    fi
+write_redis_file() {
+    [ -n "$new_redis_file" ] || return 0
+
+    write_file "$NGINX_REDIS_FILE" "$(stat -L -c %a "$NGINX_REDIS_FILE" 2>/dev/null || echo 644)" "$new_redis_file"
+    new_redis_file=
 }

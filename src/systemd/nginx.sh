@@ -8,6 +8,8 @@ NGINX_GUARD=queues-restore-nginx.service
 nginx_user=
 nginx_group=
 nginx_redis=
+nginx_database=
+nginx_login=
 backlog_dir=
 nginx_lacks_redis=
 nginx_is_stopped=
@@ -24,15 +26,18 @@ as_nginx() {
 # failure, nginx_error has nginx's message.
 
 load_nginx_settings() {
-    local dump
+    local dump name
 
     if ! dump=$("$@" 2>/dev/null); then
         nginx_error=$("$@" 2>&1 >/dev/null) || :
         return 1
     fi
 
-    { read -r nginx_user; read -r nginx_group; read -r nginx_redis; read -r backlog_dir; } \
-        < <(perl "${BASH_SOURCE[0]%/*}/nginx_settings.pl" <<<"$dump")
+    dump=$(perl "${BASH_SOURCE[0]%/*}/nginx_settings.pl" <<<"$dump") || die 'cannot read the output of "nginx -T"; check perl.'
+
+    for name in nginx_user nginx_group nginx_redis nginx_database nginx_login backlog_dir; do
+        read -r "${name?}" || :
+    done <<<"$dump"
 }
 
 reject_nginx() {

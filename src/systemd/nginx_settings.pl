@@ -1,7 +1,8 @@
 #!/usr/bin/perl
 #
-# Reads the output of "nginx -T", and prints four lines: the workers' user and group,
-# the addresses of queues_redis, and queues_backlog_path. A missing one is empty.
+# Reads the output of "nginx -T", and prints a line each: the workers' user and group,
+# the addresses of queues_redis, its database, how nginx logs in there ("user", "password"
+# or "none"), and queues_backlog_path. A missing value is empty.
 
 use strict;
 use warnings;
@@ -59,7 +60,14 @@ my $dump = do { local $/ = undef; readline STDIN };
 read_file($_, \%directives) for split /^# configuration file .*:$/m, $dump;
 
 my ($user, $group) = @{ $directives{user} // [] };
+my @addresses = @{ $directives{queues_redis} // [] };
+my ($url_user, $url_password, $url_database) = ($addresses[0] // '') =~ m{://(?:([^:]*):(.*)@)?[^/]*/?(\d*)}s;
+
+my $login = $url_user || $directives{queues_redis_user}                      ? 'user'
+          : defined $url_password || $directives{queues_redis_password_file} ? 'password'
+          :                                                                    'none';
 
 print map { ($_ // '') . "\n" } $user, $group // $user,
-    join(' ', map { normal_address($_) } @{ $directives{queues_redis} // [] }),
+    join(' ', map { normal_address($_) } @addresses),
+    $url_database || $directives{queues_redis_database}[0] || 0, $login,
     $directives{queues_backlog_path}[0];

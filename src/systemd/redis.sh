@@ -134,7 +134,7 @@ wait_for_redis() {
     require_own_process
 }
 
-# A request for the password is a response too.
+# This does not know nginx's password, so it checks only that both sides agree on having one.
 
 require_nginx_access() {
     local address=(-p "${nginx_redis##*:}") reply
@@ -146,6 +146,11 @@ require_nginx_access() {
     [[ $reply == @(PONG|NOAUTH*) ]] \
         || die "nginx's user $nginx_user gets no response at $nginx_redis ($reply). For a socket, its group" \
                "must be $nginx_group; see ExecStartPost= in \"systemctl cat $redis_unit\", then restart Redis."
+
+    case $nginx_login/$reply in
+        password/PONG) die "nginx sends a password, but $redis_unit has none; add requirepass to $redis_conf, and restart it." ;;
+        none/NOAUTH*)  die "$redis_unit needs a password, but nginx sends none; add queues_redis_password_file."
+    esac
 }
 
 start_redis() {

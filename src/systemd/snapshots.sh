@@ -2,12 +2,10 @@
 #
 # Checks, describes and lists the snapshots of queues-backup.
 
-# count_keys CHECKER FILE PREFIX...
-#
-# Prints the number of keys, or fails if the snapshot is unusable.
+# Reads the report of redis-check-rdb.
 
 count_keys() {
-    "${@:3}" "$1" "$2" 2>&1 | sed -n 's/^\[info\] \([0-9]\{1,18\}\) keys read$/\1/p' | grep .
+    sed -n 's/^\[info\] \([0-9]\{1,18\}\) keys read$/\1/p' | grep .
 }
 
 print_heading() {
@@ -39,7 +37,7 @@ list_snapshots() {
     for file in "${files[@]}"; do
         # The owner is that of the open file, which nobody can exchange.
 
-        [[ -f $file && ! -L $file ]] && keys=$(count_keys "$checker" /dev/stdin as_owner /dev/stdin <"$file") \
+        [[ -f $file && ! -L $file ]] && keys=$(as_owner /dev/stdin "$checker" /dev/stdin <"$file" 2>&1 | count_keys) \
             || keys=unusable
 
         describe_snapshot "$file" "$keys"

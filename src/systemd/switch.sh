@@ -53,7 +53,7 @@ select_data_dir() {
     data_dir=$dir
 }
 
-# Sets snapshot_keys.
+# Sets snapshot_report and snapshot_keys.
 
 copy_and_check_snapshot() {
     command -v "$redis_check_rdb" >/dev/null || die "$redis_check_rdb is missing; install it, or set REDIS_CHECK_RDB."
@@ -64,8 +64,10 @@ copy_and_check_snapshot() {
     read_snapshot | in_data_dir dd status=none bs=1M conv=fsync of="$CHECKED" \
         || die "cannot copy $snapshot to $data_dir; check both disks."
 
-    snapshot_keys=$(count_keys "$redis_check_rdb" "$CHECKED" in_data_dir) \
+    snapshot_report=$(in_data_dir "$redis_check_rdb" "$CHECKED" 2>&1) \
         || die "$snapshot is empty, damaged or from a newer Redis; choose another, or upgrade Redis."
+
+    snapshot_keys=$(count_keys <<<"$snapshot_report") || die "$redis_check_rdb reports no keys; correct REDIS_CHECK_RDB."
 }
 
 remove_checked_copy() {
@@ -124,6 +126,18 @@ switch_data() {
         || printf 'The replaced data is in %q. Delete it when you no longer need it.\n' "$data_dir/$lost"
 }
 
+# Redis's "dir" is its working directory.
+
+require_data_dir_in_use() {
+    local cwd
+
+    cwd=/proc/$(unit_property "$redis_unit" MainPID)/cwd
+
+    [ "$cwd" -ef "$data_dir" ] \
+        || die "$redis_unit keeps its data in $(printf %q "$(readlink "$cwd")") instead of $data_dir;" \
+               "make \"dir\" in $redis_conf agree, or stop it."
+}
+
 # The last reply to INFO must show that Redis has read every key of the snapshot.
 
 verify_switch() {
@@ -132,9 +146,13 @@ verify_switch() {
     loaded=$(redis_number rdb_last_load_keys_loaded)
     expired=$(redis_number rdb_last_load_keys_expired)
 
-    [ $((10#${loaded:-0} + 10#${expired:-0})) = "$snapshot_keys" ] \
-        || die "$redis_unit has loaded ${loaded:-no} keys instead of the snapshot's $snapshot_keys;" \
-               "check that it uses $data_dir, and is not a replica."
+    [ $((10#${loaded:-0} + 10#${expired:-0})) != "$snapshot_keys" ] || return 0
+
+    # Otherwise a repeat would finish this restore.
+    forget_switch
+
+    changes='The restore has failed, and Redis runs without the snapshot. A repeat replaces its data again.'
+    die "$redis_unit has loaded ${loaded:-no} keys instead of the snapshot's $snapshot_keys; see its log."
 }
 
 forget_switch() {

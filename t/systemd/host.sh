@@ -70,9 +70,15 @@ configure_queues() {
     systemctl restart nginx
 }
 
+# The pause grows, because an adoption can have to wait for a stopped node to expire.
+
 await() {
-    until "$@" >/dev/null 2>&1; do
-        sleep 0.05
+    local output pause=0.05
+
+    until output=$("$@" 2>&1); do
+        ((SECONDS < 100)) || ! echo "$output" || return
+        ((SECONDS < 2)) || pause=1
+        sleep $pause
     done
 }
 

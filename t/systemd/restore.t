@@ -54,6 +54,7 @@ subtest 'bad arguments' => sub {
 
     $host->rejects("queues-restore $_->[0]", $_->[1], $_->[0]) for
         ['--yes', qr/name the snapshot/],
+        ["$files/", qr/name its \.rdb file/],
         ['/etc', qr/has no snapshots/],
         ["--force $snapshot", qr/unknown argument "--force"/],
         ["$snapshot --unit", qr/--unit needs a name/],
@@ -80,6 +81,7 @@ subtest 'bad snapshots' => sub {
     rejects_with("rm -r $files; ln -s /root $files", $undo, qr/backlog is a link/);
     rejects_with("ln -s /etc/passwd $files/acme/link", $undo, qr{backlog/acme/link is a link});
     rejects_with("install -m 600 /etc/passwd $files/acme/private", $undo, qr{acme/private is a link, or .* cannot read it});
+    rejects_with("truncate -s -1 $files/acme/shop/*/*", $undo, qr/has \d+ of its \d+ bytes; copy it again/);
     rejects_with("rm $files/id", $undo, qr/lacks the file id/);
     rejects_with("rm -r $files", $undo, qr/Warning: .*backlog is missing.*pass --yes/s, "queues-restore $snapshot");
     rejects_with("rm -r $files", $undo, qr/backlog is missing/, "$restore --backlog-only");
@@ -90,6 +92,14 @@ subtest 'a machine that is not ready' => sub {
 
     rejects_with('echo "misspelled;" >/etc/nginx/conf.d/bad.conf', $undo, qr/unknown directive "misspelled".*nginx rejects/s);
     rejects_with('sed -i /backlog/d /etc/nginx/conf.d/queues.conf', $undo, qr/nginx has no queues_backlog_path/);
+
+    rejects_with('echo "queues_redis_database 5;" >/etc/nginx/conf.d/bad.conf', $undo,
+                 qr/Warning: nginx uses database 5, where the snapshot has no keys.*pass --yes/s, "queues-restore $snapshot");
+    rejects_with('echo "queues_redis_password_file queues.secret;" >/etc/nginx/conf.d/bad.conf', $undo,
+                 qr/nginx sends a password, but .* has none/);
+    rejects_with("sed -i 's|^dir .*|dir ./|' /etc/redis/redis-queues.conf; install -d -o redis /srv/other",
+                 "sed -i 's|^dir .*|dir $DATA|' /etc/redis/redis-queues.conf",
+                 qr{keeps its data in $DATA instead of /srv/other}, "REDIS_DIR=/srv/other $restore");
 
     # Redis's file system is the container's.
 
@@ -107,6 +117,7 @@ subtest 'a terminal' => sub {
     my $before = $host->sh('state');
 
     isnt($answer->('n'), 0, 'no');
+    unlike($host->out, qr/Warning/, 'a sound backup gets no warning');
     like($host->out, qr/\Q$snapshot\E.*Continue\?.*declined.*backups are still stopped.*Nothing has changed/s, 'says so');
     is($host->sh('state'), $before, 'and changes nothing');
 
@@ -141,7 +152,7 @@ subtest 'only the directory is lost' => sub {
     $host->rejects($only, qr/another id.*"A lost directory".*backups are still stopped/s, 'files under a new id');
 
     $host->sh("rm -r $BACKLOG/acme/other");
-    like($host->sh($only), qr/^Restored the backlog directory/m, 'without them, it is restored');
+    like($host->sh($only), qr/^Restored the missing files/m, 'without them, it is restored');
     is($host->line('receive'), 'second', 'with its message');
     is($host->sh($redis), $process, 'Redis has kept running');
     is($host->line('systemctl is-active queues-backup.timer'), 'active', 'the backups run again');
@@ -186,6 +197,28 @@ subtest 'a backup without backlog files' => sub {
     $host->sh("cp $snapshot alone.rdb; queues-restore --yes alone.rdb");
     is(nginx_process(), $process, 'nginx keeps running');
     is($host->line('receive'), 'saved', 'and has the message');
+};
+
+subtest 'new machines' => sub {
+    my $redis_file = '/etc/nginx/conf.d/queues-redis.conf';
+
+    $host->sh("become_new_machine; echo 'queues_redis_password_file queues.secret;' >>$redis_file");
+    $host->run($restore);
+    like($host->out, qr/nginx logs in to Redis, but a new Redis has no password.*Nothing has changed/s, 'Redis had a password');
+
+    $host->sh("rm $redis_file; $restore");
+    is($host->line('site; receive'), "the shop\nsaved", 'nginx has no queues_redis, and cannot start without it');
+
+    $host->sh('become_new_machine; mount -o bind,ro /var/backups/queues /var/backups/queues');
+    like($host->sh($restore), qr/the backups will fail.*^Restored/ms, 'the backups are on a read-only disk');
+    is($host->line('systemctl is-enabled redis-server@queues'), 'enabled', 'Redis is enabled all the same');
+};
+
+subtest 'nginx does not start again' => sub {
+    $host->sh('echo "server { listen 127.0.0.1:6379; }" >/etc/nginx/conf.d/taken.conf; systemctl start redis-server');
+    isnt($host->run($restore), 0, 'the restore fails');
+    like($host->out, qr/nginx does not start, so its sites are down.*unfinished/s, 'with the cause');
+    is($host->line('redis ping'), 'PONG', 'but Redis runs');
 };
 
 done_testing;

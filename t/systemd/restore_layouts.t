@@ -54,7 +54,7 @@ echo 'queues_redis redis://:sesame@localhost/5;' >/etc/nginx/conf.d/queues-redis
 systemctl restart nginx
 END
     $host->rejects($restore, qr/does not reply to INFO \(NOAUTH.*REDISCLI_AUTH/, 'a password that it cannot find');
-    $host->sh("echo 'requirepass sesame' >>$MAIN_CONF");
+    $host->sh("sed -i 's/^user default .*/requirepass sesame/' $MAIN_CONF");
     $restores->("the configuration's password");
     unlike($host->sh($restore), qr/sesame|Warning/, 'it is not printed');
 
@@ -82,6 +82,7 @@ systemctl daemon-reload
 END
     isnt($host->run($restore), 0, 'a Redis that starts without the snapshot is a failure');
     like($host->out, qr/\A(?!.*Restored).*has loaded 0 keys instead of the snapshot's [1-9]/s, 'with the cause');
+    isnt($host->run($restore), 0, 'so is its repeat');
 };
 
 subtest 'an installation of 0.9.0, and its replacement' => sub {

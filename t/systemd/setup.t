@@ -107,6 +107,9 @@ subtest 'a kept instance of 0.9.0' => sub {
 
     like($host->sh('queues-setup'), qr/\A.* keep it: 127\.0\.0\.1:6480\n\z/, 'a repeat keeps that');
     is($host->sh('state'), $before, 'and changes nothing');
+
+    like($host->sh("sed -i 's/^port .*/port 0/' /etc/redis/redis-queues.conf; sed -i s/6480/6479/ $REDIS_FILE; queues-setup"),
+         qr/has no port\. If nginx should use it/, 'a closed port is reported');
     remove_everything();
 };
 
@@ -133,6 +136,9 @@ send first
 END
     is($host->line("stat -c %G $SOCKET"), 'mail', "the socket has nginx's group");
     like($host->sh('ls "$(back_up | sed s/rdb/backlog/)"/acme/shop/*'), qr/\w/, "the backup has the message's file");
+
+    like($host->sh('BACKLOG=/srv/moved write_queues_conf; mv /srv/100*/* /tmp; ! systemctl start queues-backup; queues-setup'),
+         qr{BACKLOG_DIR is not /srv/moved.*the last backup has failed}s, 'after a move, the setup reports the failing backups');
 
     $host->sh("sed -i 's/ mail / www-data /' $DROP_IN; systemctl stop redis-server\@queues; rm $REDIS_FILE");
     isnt($host->run('queues-setup'), 0, 'a kept drop-in with another group fails the setup');

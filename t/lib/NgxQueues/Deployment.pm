@@ -257,7 +257,7 @@ sub restore {
 
     like($self->sh(block($page, qr/^queues-restore$/m)), qr/ \d+ +\d+  \Q$snapshot\E$/m, 'the snapshot is listed');
 
-    return like($self->sh("echo y | script -qec '$command' /dev/null"), qr/^Restored /m, 'and restored');
+    return like($self->sh("echo y | script -qec '$command' /dev/null"), qr/\bRestored \d+ keys/, 'and restored');
 }
 
 # Backs up a webhook and a job that wait, and returns what "Restore on a new machine" needs.

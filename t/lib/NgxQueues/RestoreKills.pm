@@ -29,7 +29,7 @@ systemctl is-active nginx queues-backup.timer
 systemctl is-enabled redis-server@queues queues-backup.timer
 cat /etc/nginx/conf.d/queues-redis.conf
 ls /var/lib/redis-queues | grep -c ^restore || :
-diff -r -x nodes.d -x id.probe /var/lib/nginx/queues "$backlog"
+diff -r -x nodes.d -x id.probe -x backup.bytes /var/lib/nginx/queues "$backlog"
 END
 
 my $FINISHED = "active\nactive\nenabled\nenabled\nqueues_redis unix:/run/redis-queues/redis.sock;\n0\n";
