@@ -52,6 +52,15 @@ subtest 'a node with a remote Redis' => sub {
        "inactive\ninactive\ndisabled\n", 'neither it nor the package starts anything');
 };
 
+subtest 'the files of a clone' => sub {
+    my $machine = NgxQueues::ContainerDeployment->new;
+
+    $machine->copy("$NgxQueues::Process::top/src");
+    $machine->follow('rm -r /usr/sbin/queues-* /usr/share/ngx-queues /usr/lib/systemd/system/queues-backup.*' . "\n"
+                     . block('docs/examples/systemd/README.md', qr{src/systemd}) . 'src/systemd/queues-setup');
+    has_backups($machine, "they replace the package's");
+};
+
 subtest 'upgrades, removals and a rollback' => sub {
     my $machine = NgxQueues::ContainerDeployment->new;
 
@@ -109,10 +118,6 @@ subtest "0.9.0's commands with this package" => sub {
     $machine->follow;
     $machine->sh(start_backups('build/release-0.9.0'));
     has_backups($machine, 'they start the backups');
-
-    $machine->copy("$NgxQueues::Process::top/src");
-    $machine->sh('rm /usr/local/sbin/*; ' . block('docs/examples/systemd/README.md', qr{src/systemd}));
-    has_backups($machine, 'so do the files of a clone');
 };
 
 subtest 'an installation of 0.9.0' => sub {
@@ -129,6 +134,8 @@ subtest 'an installation of 0.9.0' => sub {
     $machine->sh(block('build/release-0.9.0/docs/operate/backup.md', qr/auto-aof-rewrite-percentage 0/));
 
     my $before = $machine->sh("$CHECKSUMS; $REDIS_PROCESS");
+
+    isnt($machine->run(upgrade_step(qr/port 0/)), 0, 'the port cannot be closed before the upgrade');
 
     $machine->bring;
     $machine->follow;
@@ -158,6 +165,7 @@ subtest 'an installation of 0.8.0' => sub {
                      . "systemctl restart redis-server\n";
 
     $machine->follow;
+    $machine->sh("install $EXAMPLES/queues-backup /usr/local/sbin; cp $EXAMPLES/queues-backup.* /etc/systemd/system");
     $machine->sh($add_socket . start_backups('build/release-0.8.0'));
     $machine->eventually('queuectl queues get inbox --json', qr/"counts"/, 'nginx reconnects');
 
