@@ -9,7 +9,7 @@ before_change() {
     echo "$left" >/run/changes-left
 
     if [ "$left" = 0 ]; then
-        sed 's/^setpriv .* env -C [^ ]* //; q' <<<"$*" >/run/killed
+        printf '%s\n' "$*" | sed 's/^setpriv .* env -C [^ ]* //; q' >/run/killed
         kill -KILL 0
     fi
 }
