@@ -86,8 +86,8 @@ my @python = column($python, qr/./, 1);
 my @webhooks = webhook_shares(qr/./);
 
 is_deeply(figure_rows($summary), [
-    [ 'Unbatched', readme_rates('Send 1') ],
-    [ 'In batches of 10', readme_rates('Send 10') ],
+    [ 'Unbatched, syncing every second', readme_rates('Send 1') ],
+    [ 'The same, in batches of 10', readme_rates('Send 10') ],
     [ 'Unbatched, syncing every write as in the deployment guide', readme_rates('Send 1, fsync always') ],
     [ 'Node.js package ÷ BullMQ', readme_ratio(min @node) . ', in batches',
       readme_ratio(max @node) . ', with one sequential sender' ],
