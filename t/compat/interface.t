@@ -101,7 +101,11 @@ while (my ($method, $path) = splice @routes, 0, 2) {
     @$_ = grep { $_->{check} eq 'no_aof' } @$_
         for map { $_->{json}{findings} // () } $path =~ /diagnostics/ ? @responses : ();
 
-    is_deeply([differences(@responses, qr/^(?:message|fix|error|requestId|timestamp|from|to)$/)],
+    # Queen's reports cover a period that ends now.
+
+    my $period = $path =~ m{^/api/v1/} ? '|from|to' : '';
+
+    is_deeply([differences(@responses, qr/^(?:message|fix|error|requestId|timestamp$period)$/)],
               [], "$method $path");
 }
 
