@@ -136,6 +136,10 @@ set_up_with_port() {
 share_redis() {
     systemctl start redis-server
     redis-cli set cart books
+
+    # Redis replies during a load only after it has read some data.
+    for key in {1..20}; do head -c 2000 /dev/urandom | redis-cli -x set "photo:$key"; done
+
     printf 'queues_redis 127.0.0.1:6379;\nqueues_redis_database 5;\n' >/etc/nginx/conf.d/queues-redis.conf
     install -d -m 700 -o redis -g redis /var/backups/queues
 }

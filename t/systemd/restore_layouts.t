@@ -35,6 +35,13 @@ subtest "Debian's main Redis" => sub {
     is($host->line('redis-cli get cart'), 'books', "with the application's data");
     like($host->sh($restore), qr/^This machine makes no backups/m, 'the disabled timer is reported');
 
+    # This directory has the name of the restore's marker, so the switch fails.
+
+    $host->sh('mkdir /var/lib/redis/restore.unfinished');
+    isnt($host->run($restore), 0, 'a failure while nginx is stopped');
+    is($host->sh('site; systemctl is-active redis-server || :'), "the shop\ninactive\n", 'starts nginx without the old Redis');
+    $host->sh("rmdir /var/lib/redis/restore.unfinished; $restore");
+
     $host->sh('redis-cli config set appendonly yes; redis-cli config rewrite');
     $restores->('with one');
 

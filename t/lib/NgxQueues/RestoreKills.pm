@@ -42,6 +42,7 @@ sub check_kills {
     my $host = NgxQueues::SystemdHost->new;
     my $snapshot = $host->deploy('queues-setup; redis set version snapshot');
     my $restore = "queues-restore --yes $snapshot";
+    my $backlog = $snapshot =~ s/rdb\z/backlog/r;
     my @states;
 
     while (1) {
@@ -53,7 +54,7 @@ sub check_kills {
 
         push @states, $state;
 
-        is($host->sh("backlog=${\ $snapshot =~ s/rdb\z/backlog/r }\n$restore >/dev/null\n$RESULT"),
+        is($host->sh("backlog=$backlog\n$restore >/dev/null\n$RESULT"),
            "snapshot\n$accepted\n$FINISHED", "killed before \"$change\", a repeat finishes from the state \"$state\"");
     }
 
