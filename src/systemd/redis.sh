@@ -143,7 +143,9 @@ require_nginx_access() {
 
     reply=$(as_nginx env -u REDISCLI_AUTH timeout 10 "$redis_cli" "${address[@]}" PING 2>&1 </dev/null) || :
 
-    [[ $reply == @(PONG|NOAUTH*) ]] \
+    # These errors are responses too. MISCONF follows a full disk.
+
+    [[ $reply == @(PONG|NOAUTH*|NOPERM*|LOADING*|MISCONF*) ]] \
         || die "nginx's user $nginx_user gets no response at $nginx_redis ($reply). For a socket, its group" \
                "must be $nginx_group; see ExecStartPost= in \"systemctl cat $redis_unit\", then restart Redis."
 

@@ -29,8 +29,13 @@ subtest "Debian's main Redis" => sub {
     # With this drop-in, a start of nginx also starts that Redis.
 
     $host->copy("$NgxQueues::Process::top/docs/examples/systemd/nginx.service.d");
-    $host->sh('mv nginx.service.d /etc/systemd/system; systemctl daemon-reload; redis-cli set cart toys');
+    $host->sh('mv nginx.service.d /etc/systemd/system; systemctl daemon-reload');
 
+    $host->sh('chmod u-w /var/lib/redis; redis-cli bgsave; until redis-cli ping | grep MISCONF; do sleep 0.1; done');
+    $host->sh("chmod u+w /var/lib/redis; $restore");
+    is($host->line('redis-cli ping'), 'PONG', 'a Redis whose last snapshot has failed');
+
+    $host->sh('redis-cli set cart toys');
     $restores->('without an append-only file');
     is($host->line('redis-cli get cart'), 'books', "with the application's data");
     like($host->sh($restore), qr/^This machine makes no backups/m, 'the disabled timer is reported');
