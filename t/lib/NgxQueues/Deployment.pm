@@ -239,12 +239,16 @@ sub has_valid_signatures {
               '', "the application verifies the webhooks' signatures");
 }
 
-# Returns the path of the new snapshot.
+# Returns the path of the new snapshot. After a change of the clock, it may not sort last.
 
 sub back_up {
     my ($self) = @_;
 
-    return $self->sh('systemctl start queues-backup; ls /var/backups/queues/*.rdb | tail -n 1') =~ s/\n\z//r;
+    return $self->sh(<<'END') =~ s/\n\z//r;
+ls /var/backups/queues/*.rdb >snapshots 2>/dev/null || true
+systemctl start queues-backup
+ls /var/backups/queues/*.rdb | comm -13 snapshots - | tail -n 1
+END
 }
 
 # The commands of "Restore Redis", on a terminal
@@ -271,6 +275,7 @@ sub save_for_new_machine {
     $self->send_test_webhooks('messageId');
     ($saved{job}) = $self->sh($self->step(qr/jobs\.send/) =~ s/jobs\.result\((.*)\)\)/$1)/r) =~ /(\S+)/;
     $saved{snapshot} = $self->back_up;
+    $saved{has_backlog} = $self->run('test -d ' . $saved{snapshot} =~ s/rdb\z/backlog/r) == 0;
 
     $self->sh('tar -cf saved.tar -C / etc/nginx var/backups/queues');
     $saved{archive} = $self->fetch('saved.tar');
@@ -297,7 +302,9 @@ sub replace_machine {
 
     $self->sh(block('docs/operate/backup.md', qr/keys create/));
     $self->restore($saved->{snapshot}, $options{shared} && '--unit redis-server');
-    $self->eventually($self->step(qr/doctor/), qr/^No problems found/m, 'queuectl works with the new key');
+    $self->run($self->step(qr/doctor/));
+    $self->sh(block('docs/operate/backup.md', qr/backlog adopt/)) if $saved->{has_backlog};
+    $self->eventually('queuectl doctor', qr/^No problems found/m, 'queuectl works with the new key');
     $self->with_reload($self->step(qr/^ExecStart/m));
 
     $self->sh('queuectl subscriptions resume inbox');
