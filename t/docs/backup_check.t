@@ -68,7 +68,7 @@ create_files(qw{id id.probe nodes.d/0123456789abcdef acme/shop/b1/f1 acme/shop/b
                 id.org/shop/c1/f3});
 
 like(backup(), qr/^0 /, 'a complete directory is saved');
-is(join(' ', map { s{.*/}{}r } glob "$backups/*.backlog/*"), 'acme id id.org',
+is(join(' ', map { s{.*/}{}r } glob "$backups/*.backlog/*"), 'acme backup.bytes id id.org',
    'without the tokens and the probe');
 
 unlink "$backlog/acme/shop/b2/f2";
