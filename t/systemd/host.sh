@@ -18,6 +18,9 @@ prepare() {
     sed -i 's|/usr/local/sbin/|/usr/sbin/|' /usr/share/ngx-queues/*.{conf,service}
     mv /usr/share/ngx-queues/*.{service,timer} /usr/lib/systemd/system/
 
+    # A backup at the full hour would disturb the test that happens to run then.
+    sed -i 's/^OnCalendar=.*/OnCalendar=2199-01-01/' /usr/lib/systemd/system/queues-backup.timer
+
     for name in setup restore backup trim-aof; do
         ln -sf /usr/share/ngx-queues/queues-$name /usr/sbin/
     done
