@@ -89,6 +89,10 @@ my $anonymous = subscribe($p, 'anonymous');
 $anonymous->send('x');
 is(outcome($anonymous), 'http 403', 'the server requires the certificate');
 
+# A retry during nginx's shutdown would find the socket removed.
+
+$anonymous->pause;
+
 for my $name (qw/buffered streamed gzipped/) {
     my $s = subscribe($p, $name, endpoint => $apps[0]);
 
