@@ -1,6 +1,6 @@
 
 /*
- * Preloaded into a test's Redis: its wall clock follows the file
+ * Preloaded into a test's server: one of its clocks follows the file
  * $CLOCK_OFFSET_FILE, which holds a clock_file_t.
  */
 
@@ -23,6 +23,7 @@
 typedef struct {
     int64_t  offset;            /* microseconds */
     int64_t  stopped_at;        /* Unix seconds; 0: the machine's clock */
+    int64_t  is_monotonic;      /* 0: it is the wall clock */
 } clock_file_t;
 
 
@@ -68,7 +69,10 @@ clock_gettime(clockid_t id, struct timespec *now)
         return -1;
     }
 
-    if (id == CLOCK_REALTIME) {
+    if (file->is_monotonic
+        ? id == CLOCK_MONOTONIC || id == CLOCK_MONOTONIC_COARSE
+        : id == CLOCK_REALTIME)
+    {
         nanoseconds = file->stopped_at
                       ? file->stopped_at * NANOSECONDS
                       : now->tv_sec * NANOSECONDS + now->tv_nsec;

@@ -8,12 +8,10 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Idle;
 use NgxQueues::Push;
 use NgxQueues::Wait;
 
 my $p = NgxQueues::Push->new(endpoint => { rcvbuf => 32768 });
-my $e = $p->endpoint;
 my $hosts = 0;
 
 # each with a name of its own, so with connections of its own
@@ -224,18 +222,6 @@ $begun->on({ cut => 5, end => 'reset' }, {});
 $begun->send('x');
 ok($begun->done, 'an answer that breaks off: delivered');
 is($begun->last_error, 'connection', 'after an error');
-
-# idle ones are closed after four seconds, before most servers would
-
-my ($last) = ($begun->requests)[-1];
-my $idle;
-
-ok((within_idle {
-    ($idle) = grep { $_->{number} == $last->{connection} } $e->connections;
-    $idle->{closed}
-} 4.3), 'an idle connection is closed');
-is($idle->{end}, 'peer', 'by us');
-cmp_ok($idle->{closed} - $last->{time}, '>', 3.9, 'and not before');
 
 $p->finish;
 

@@ -13,6 +13,10 @@
 #include "../../base/text/ngx_queues_base_text.h"
 #include "../../http/ngx_queues_http.h"
 
+#if (NGX_LINUX)
+#include <linux/sockios.h>
+#endif
+
 
 /* all heads of an answer together, those of 1xx too */
 #define NGX_QUEUES_PUSH_HEAD_MAX       16384
@@ -23,8 +27,19 @@
 /* addresses of an endpoint that are tried; all of them are checked */
 #define NGX_QUEUES_PUSH_ADDRESSES_MAX  16
 
-/* ms that a connection is kept: servers close theirs after 5 s and more */
+/* ms until an idle connection is old: many servers close theirs after 5 s */
 #define NGX_QUEUES_PUSH_IDLE           4000
+
+/*
+ * ms that an idle TLS connection is kept: many load balancers close theirs
+ * after 60 s.  The probation of an old one needs both socket features.
+ */
+#if (NGX_LINUX && defined SIOCOUTQ && defined TCP_USER_TIMEOUT)
+#define NGX_QUEUES_PUSH_HAVE_PROBATION  1
+#define NGX_QUEUES_PUSH_IDLE_TLS       55000
+#else
+#define NGX_QUEUES_PUSH_IDLE_TLS       NGX_QUEUES_PUSH_IDLE
+#endif
 
 
 /*
@@ -43,6 +58,22 @@ typedef enum {
     NGX_QUEUES_PUSH_SEND,
     NGX_QUEUES_PUSH_READ                   /* all of the request is written */
 } ngx_queues_push_state_e;
+
+
+/* How far a failed address got.  The attempt reports the furthest. */
+typedef enum {
+    NGX_QUEUES_PUSH_NO_ROUTE = 0,
+    NGX_QUEUES_PUSH_TIMED_OUT,
+    NGX_QUEUES_PUSH_REFUSED,
+    NGX_QUEUES_PUSH_TLS_FAILED
+} ngx_queues_push_progress_e;
+
+
+typedef struct {
+    ngx_queues_push_progress_e     progress;
+    ngx_queues_stat_outcome_e      class;
+    const char                    *reason;
+} ngx_queues_push_address_failure_t;
 
 
 typedef enum {
@@ -129,6 +160,7 @@ struct ngx_queues_push_attempt_s {
     ngx_addr_t                    *addrs;    /* all of them are permitted */
     ngx_uint_t                     naddrs;
     ngx_uint_t                     current;
+    ngx_queues_push_address_failure_t  furthest;
 
     ngx_event_t                    turn;     /* begins it, offers it an idle
                                                 connection, and calls done */
@@ -143,6 +175,10 @@ struct ngx_queues_push_attempt_s {
 
     ngx_queues_push_response_t     response;
     ngx_queues_push_kept_t        *kept;     /* of a connection from there */
+    ngx_queue_t                    busy_link;   /* while it has a connection */
+    ngx_msec_t                     taken;       /* from the pool */
+    ngx_msec_t                     probation;   /* 0 unless it was old then */
+    uint64_t                       request_end; /* in the bytes TLS has sent */
 
     u_char                         text[160];
 
@@ -255,6 +291,7 @@ void ngx_queues_push_peer_close(ngx_connection_t *c);
 /*
  * _tls.c.  verify and alert return the reason for a failure, or NULL.  error
  * explains a failed handshake.  closed is 0 if TLS ended without close_notify.
+ * written counts the bytes that TLS has passed to the socket.
  */
 ngx_int_t ngx_queues_push_tls_prepare(ngx_peer_connection_t *pc, void *data);
 void ngx_queues_push_tls_save_session(ngx_peer_connection_t *pc, void *data);
@@ -262,6 +299,7 @@ const char *ngx_queues_push_tls_verify(ngx_queues_push_attempt_t *a);
 const char *ngx_queues_push_tls_alert(ngx_queues_push_attempt_t *a);
 const char *ngx_queues_push_tls_error(ngx_queues_push_attempt_t *a);
 ngx_uint_t ngx_queues_push_tls_closed(ngx_connection_t *c);
+uint64_t ngx_queues_push_tls_written(ngx_connection_t *c);
 
 /* _response.c.  closed and cut end the attempt. */
 ngx_int_t ngx_queues_push_response_parse(ngx_queues_push_attempt_t *a,
@@ -287,14 +325,15 @@ void ngx_queues_push_fields_copy(ngx_queues_push_response_t *response,
  * _pool.c: kept connections.  match returns the index of the connection's
  * address in a->addrs, or NGX_DECLINED if the attempt may not use it.  find
  * sets a->kept to an open one that matches, or to NULL; take must follow in the
- * same event.  keep returns NGX_DECLINED if the caller is to close it.
+ * same event.  take returns that connection, or NULL if the attempt is to open
+ * one.  Either way, release must follow, which keeps or closes a->connection.
  */
 void ngx_queues_push_pool_init(ngx_cycle_t *cycle);
 ngx_int_t ngx_queues_push_pool_match(ngx_queues_push_kept_t *kept,
     ngx_queues_push_attempt_t *a);
 void ngx_queues_push_pool_find(ngx_queues_push_attempt_t *a);
-ngx_connection_t *ngx_queues_push_pool_take(ngx_queues_push_kept_t *kept);
-ngx_int_t ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a);
+ngx_connection_t *ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a);
+void ngx_queues_push_pool_release(ngx_queues_push_attempt_t *a);
 
 
 #pragma GCC visibility pop

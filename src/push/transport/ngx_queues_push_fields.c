@@ -328,7 +328,7 @@ ngx_queues_push_field_keep_alive(ngx_queues_push_response_t *response,
     ms = 0;
 
     for (p += 8; p < last && *p >= '0' && *p <= '9'; p++) {
-        ms = ngx_min(ms * 10 + (*p - '0') * 1000, NGX_QUEUES_PUSH_IDLE * 10);
+        ms = ngx_min(ms * 10 + (*p - '0') * 1000, response->idle + 1000);
     }
 
     ms = (ms > 1000) ? ms - 1000 : 0;

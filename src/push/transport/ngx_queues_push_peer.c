@@ -6,10 +6,6 @@
 
 #include "ngx_queues_push_client.h"
 
-#if (NGX_LINUX)
-#include <linux/sockios.h>
-#endif
-
 
 /* connect timeout in ms while there are other addresses to try */
 #define NGX_QUEUES_PUSH_LIMIT_MIN  250
@@ -26,8 +22,7 @@ static void ngx_queues_push_peer_handler(ngx_event_t *ev);
 static void ngx_queues_push_peer_free(ngx_peer_connection_t *pc, void *data,
     ngx_uint_t state);
 static void ngx_queues_push_peer_failed(ngx_queues_push_attempt_t *a);
-static ngx_uint_t ngx_queues_push_peer_undelivered(
-    ngx_queues_push_attempt_t *a);
+static ngx_uint_t ngx_queues_push_peer_may_resend(ngx_queues_push_attempt_t *a);
 
 
 ngx_int_t
@@ -63,10 +58,7 @@ ngx_queues_push_peer_get(ngx_peer_connection_t *pc, void *data)
 
     ngx_addr_t  *addr;
 
-    if (a->kept) {
-        a->connection = ngx_queues_push_pool_take(a->kept);
-    }
-
+    a->connection = ngx_queues_push_pool_take(a);
     a->state = NGX_QUEUES_PUSH_CONNECT;
     a->reused = (a->connection != NULL);
     a->connect_error = 0;
@@ -240,12 +232,7 @@ ngx_queues_push_peer_free(ngx_peer_connection_t *pc, void *data,
 
     pc->tries = !a->ended;
 
-    if (a->connection && ngx_queues_push_pool_keep(a) != NGX_OK) {
-        ngx_queues_push_peer_close(a->connection);
-    }
-
-    a->kept = NULL;
-    a->connection = NULL;
+    ngx_queues_push_pool_release(a);
     pc->connection = NULL;
 }
 
@@ -257,9 +244,7 @@ ngx_queues_push_peer_failed(ngx_queues_push_attempt_t *a)
 {
     u_char  text[128];
 
-    /* the endpoint may have closed the idle connection at the same time */
-
-    if (a->reused && ngx_queues_push_peer_undelivered(a)) {
+    if (ngx_queues_push_peer_may_resend(a)) {
         a->current = 0;
         return;
     }
@@ -291,12 +276,27 @@ ngx_queues_push_peer_failed(ngx_queues_push_attempt_t *a)
 }
 
 
-/* 1 if the endpoint cannot have received the whole request */
+/*
+ * Whether a connection from the pool has probably failed because it was idle:
+ * the endpoint closed it just as the request came, or a firewall dropped it.
+ * The request is then resent on a new connection, within the same attempt.
+ */
 
 static ngx_uint_t
-ngx_queues_push_peer_undelivered(ngx_queues_push_attempt_t *a)
+ngx_queues_push_peer_may_resend(ngx_queues_push_attempt_t *a)
 {
-    int  unacknowledged;
+    int       unacknowledged;
+    uint64_t  ignored;
+
+    if (!a->reused || a->response.raw) {
+        return 0;
+    }
+
+    if (a->state < NGX_QUEUES_PUSH_READ
+        || ngx_current_msec - a->taken < a->probation)
+    {
+        return 1;
+    }
 
     unacknowledged = 0;
 
@@ -304,8 +304,16 @@ ngx_queues_push_peer_undelivered(ngx_queues_push_attempt_t *a)
     (void) ioctl(a->connection->fd, SIOCOUTQ, &unacknowledged);
 #endif
 
-    return a->response.raw == 0
-           && (a->state < NGX_QUEUES_PUSH_READ || unacknowledged > 0);
+    /*
+     * OpenSSL answers a close without close_notify with an alert, which stays
+     * unacknowledged.  On a recent connection, that alone causes a resend,
+     * because some servers close like this after 2 idle seconds.
+     */
+
+    ignored = a->probation
+              ? ngx_queues_push_tls_written(a->connection) - a->request_end : 0;
+
+    return (uint64_t) unacknowledged > ignored;
 }
 
 

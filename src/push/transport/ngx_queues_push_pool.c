@@ -1,34 +1,80 @@
 
 /*
- * Idle connections to URL targets.  One is kept for up to 4 s, and reused only
- * for the same scheme, host, port and checked address.  If it turns out to be
- * closed, the request is resent once, but only if the endpoint cannot have
- * received all of it.
+ * Idle connections to URL targets.  One is reused only for the same scheme,
+ * host, port and checked address.
+ *
+ * After 4 idle seconds, a connection is old.  Only a host's last TLS connection
+ * is kept beyond that.  The endpoint's idle limit may then expire just as a
+ * request arrives, or a firewall may have dropped the connection.  So its reuse
+ * begins with a probation: see ngx_queues_push_peer_may_resend().
  */
 
 #include "ngx_queues_push_client.h"
 
 
-#define NGX_QUEUES_PUSH_KEPT_MAX  512
+#define NGX_QUEUES_PUSH_KEPT_MAX        4096
+#define NGX_QUEUES_PUSH_BUCKETS         1024
+
+/* ms; otherwise an expired certificate could go unnoticed for good */
+#define NGX_QUEUES_PUSH_LIFETIME        3600000
+
+/* ms, but at most a quarter of the attempt's timeout */
+#define NGX_QUEUES_PUSH_PROBATION       2000
+
+/* TCP_USER_TIMEOUT would end a larger upload whose reader pauses */
+#define NGX_QUEUES_PUSH_PROBATION_BODY  32768
+
+/* a crowded worker closes so many old connections per interval, in ms */
+#define NGX_QUEUES_PUSH_SWEEP_COUNT     512
+#define NGX_QUEUES_PUSH_SWEEP_INTERVAL  1000
+
+
+/* the connections to the hosts and ports that have the same hash */
+
+typedef struct {
+    ngx_queue_t                idle;         /* the newest one is first */
+    ngx_queue_t                busy;         /* attempts, also connecting */
+} ngx_queues_push_bucket_t;
 
 
 /* in the connection's pool, also while an attempt uses it */
 
 struct ngx_queues_push_kept_s {
-    ngx_queue_t        queue;
-    ngx_connection_t  *connection;
-    ngx_str_t          host;
-    ngx_sockaddr_t     sockaddr;
-    socklen_t          socklen;
+    ngx_queue_t                queue;
+    ngx_queue_t                bucket_link;
+    ngx_queues_push_bucket_t  *bucket;
+    ngx_connection_t          *connection;
+    ngx_str_t                  host;
+    ngx_uint_t                 port;
+    ngx_sockaddr_t             sockaddr;
+    socklen_t                  socklen;
+    ngx_msec_t                 opened;
+    ngx_msec_t                 idle_since;
+    ngx_msec_t                 idle_limit;
+    unsigned                   probation;    /* its TCP_USER_TIMEOUT */
 };
 
 
+static ngx_queues_push_bucket_t *ngx_queues_push_pool_bucket(
+    ngx_queues_push_attempt_t *a);
+static ngx_uint_t ngx_queues_push_pool_is_for(ngx_queues_push_kept_t *kept,
+    ngx_str_t *host, ngx_uint_t port);
+static ngx_uint_t ngx_queues_push_pool_is_old(ngx_queues_push_kept_t *kept);
+static ngx_int_t ngx_queues_push_pool_set_probation(
+    ngx_queues_push_kept_t *kept, ngx_queues_push_attempt_t *a);
+static ngx_int_t ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a);
 static ngx_uint_t ngx_queues_push_pool_clean(ngx_queues_push_attempt_t *a);
 static ngx_queues_push_kept_t *ngx_queues_push_pool_create(
     ngx_queues_push_attempt_t *a);
 static ngx_uint_t ngx_queues_push_pool_silent(ngx_connection_t *c);
 static void ngx_queues_push_pool_handler(ngx_event_t *ev);
 static void ngx_queues_push_pool_dummy_handler(ngx_event_t *ev);
+static void ngx_queues_push_pool_expire(ngx_queues_push_kept_t *kept);
+static ngx_uint_t ngx_queues_push_pool_is_last(ngx_queues_push_kept_t *kept);
+static ngx_uint_t ngx_queues_push_pool_is_crowded(void);
+static void ngx_queues_push_pool_sweep_handler(ngx_event_t *ev);
+static ngx_queues_push_kept_t *ngx_queues_push_pool_oldest(void);
+static void ngx_queues_push_pool_remove(ngx_queues_push_kept_t *kept);
 static void ngx_queues_push_pool_close(ngx_queues_push_kept_t *kept);
 
 
@@ -36,38 +82,63 @@ static void ngx_queues_push_pool_close(ngx_queues_push_kept_t *kept);
 static ngx_queue_t  ngx_queues_push_pool;
 static ngx_uint_t   ngx_queues_push_pool_n;
 static ngx_uint_t   ngx_queues_push_pool_max;
+static ngx_uint_t   ngx_queues_push_pool_files;
 static ngx_uint_t   ngx_queues_push_pool_drained;
+static ngx_event_t  ngx_queues_push_pool_sweep;
 static ngx_log_t    ngx_queues_push_pool_quiet;
+
+static ngx_queues_push_bucket_t
+    ngx_queues_push_pool_buckets[NGX_QUEUES_PUSH_BUCKETS];
+
+
+static ngx_uint_t
+ngx_queues_push_max_files(void)
+{
+    struct rlimit  files;
+
+    if (getrlimit(RLIMIT_NOFILE, &files) == -1) {
+        return NGX_MAX_INT32_VALUE;
+    }
+
+    return (ngx_uint_t) ngx_min(files.rlim_cur, NGX_MAX_INT32_VALUE);
+}
 
 
 ngx_uint_t
 ngx_queues_push_max_connections(ngx_cycle_t *cycle)
 {
-    struct rlimit  files;
+    ngx_uint_t  files;
 
-    if (getrlimit(RLIMIT_NOFILE, &files) == 0
-        && files.rlim_cur < (rlim_t) cycle->connection_n)
-    {
-        return (ngx_uint_t) files.rlim_cur;
-    }
+    files = ngx_queues_push_max_files();
 
-    return cycle->connection_n;
+    return ngx_min(files, cycle->connection_n);
 }
 
 
 void
 ngx_queues_push_pool_init(ngx_cycle_t *cycle)
 {
-    ngx_uint_t  connections;
+    ngx_uint_t  i, max;
 
     ngx_queue_init(&ngx_queues_push_pool);
 
+    for (i = 0; i < NGX_QUEUES_PUSH_BUCKETS; i++) {
+        ngx_queue_init(&ngx_queues_push_pool_buckets[i].idle);
+        ngx_queue_init(&ngx_queues_push_pool_buckets[i].busy);
+    }
+
+    ngx_queues_push_pool_files = ngx_queues_push_max_files();
+
     /* nginx reclaims idle connections only for lack of slots, not of files */
 
-    connections = ngx_queues_push_max_connections(cycle);
+    max = ngx_min(cycle->connection_n / 4, ngx_queues_push_pool_files / 8);
 
     ngx_queues_push_pool_max = ngx_min(NGX_QUEUES_PUSH_KEPT_MAX,
-                                       ngx_max(connections / 8, 1));
+                                       ngx_max(max, 1));
+
+    ngx_queues_net_event_init(&ngx_queues_push_pool_sweep,
+                              ngx_queues_push_pool_sweep_handler, NULL,
+                              cycle->log);
 
     ngx_queues_push_pool_quiet = *cycle->log;
     ngx_queues_push_attempt_quiet(&ngx_queues_push_pool_quiet);
@@ -78,23 +149,34 @@ void
 ngx_queues_push_pool_find(ngx_queues_push_attempt_t *a)
 {
     ngx_int_t                address;
-    ngx_queue_t             *q, *next;
+    ngx_queue_t             *idle, *q, *next;
     ngx_queues_push_kept_t  *kept;
 
-    for (q = ngx_queue_head(&ngx_queues_push_pool);
-         q != ngx_queue_sentinel(&ngx_queues_push_pool);
-         q = next)
-    {
+    idle = &ngx_queues_push_pool_bucket(a)->idle;
+
+    for (q = ngx_queue_head(idle); q != ngx_queue_sentinel(idle); q = next) {
         next = ngx_queue_next(q);
-        kept = ngx_queue_data(q, ngx_queues_push_kept_t, queue);
+        kept = ngx_queue_data(q, ngx_queues_push_kept_t, bucket_link);
 
         address = ngx_queues_push_pool_match(kept, a);
 
         if (address == NGX_DECLINED) {
+
+            /* the host's address has changed, and it gets a new connection */
+
+            if (ngx_queues_push_pool_is_old(kept)
+                && ngx_queues_push_pool_is_for(kept, &a->host,
+                                               a->request.endpoint->port))
+            {
+                ngx_queues_push_pool_close(kept);
+            }
+
             continue;
         }
 
-        if (!ngx_queues_push_pool_silent(kept->connection)) {
+        if (!ngx_queues_push_pool_silent(kept->connection)
+            || ngx_queues_push_pool_set_probation(kept, a) != NGX_OK)
+        {
             ngx_queues_push_pool_close(kept);
             continue;
         }
@@ -109,16 +191,89 @@ ngx_queues_push_pool_find(ngx_queues_push_attempt_t *a)
 }
 
 
-ngx_connection_t *
-ngx_queues_push_pool_take(ngx_queues_push_kept_t *kept)
+static ngx_queues_push_bucket_t *
+ngx_queues_push_pool_bucket(ngx_queues_push_attempt_t *a)
 {
+    ngx_uint_t  hash;
+
+    hash = ngx_hash_key(a->host.data, a->host.len) + a->request.endpoint->port;
+
+    return &ngx_queues_push_pool_buckets[hash % NGX_QUEUES_PUSH_BUCKETS];
+}
+
+
+static ngx_uint_t
+ngx_queues_push_pool_is_for(ngx_queues_push_kept_t *kept, ngx_str_t *host,
+    ngx_uint_t port)
+{
+    return kept->port == port
+           && kept->host.len == host->len
+           && ngx_memcmp(kept->host.data, host->data, host->len) == 0;
+}
+
+
+static ngx_uint_t
+ngx_queues_push_pool_is_old(ngx_queues_push_kept_t *kept)
+{
+    return kept->idle_limit > NGX_QUEUES_PUSH_IDLE
+           && ngx_current_msec - kept->idle_since >= NGX_QUEUES_PUSH_IDLE;
+}
+
+
+/* The kernel then ends a dropped connection while there is time to resend. */
+
+static ngx_int_t
+ngx_queues_push_pool_set_probation(ngx_queues_push_kept_t *kept,
+    ngx_queues_push_attempt_t *a)
+{
+#if (NGX_QUEUES_PUSH_HAVE_PROBATION)
+    unsigned  ms;
+
+    ms = 0;
+
+    if (ngx_queues_push_pool_is_old(kept)) {
+
+        if (a->request.body.len > NGX_QUEUES_PUSH_PROBATION_BODY) {
+            return NGX_DECLINED;
+        }
+
+        ms = ngx_min(NGX_QUEUES_PUSH_PROBATION, a->request.timeout / 4);
+    }
+
+    if (ms != kept->probation
+        && setsockopt(kept->connection->fd, IPPROTO_TCP, TCP_USER_TIMEOUT,
+                      &ms, sizeof(ms))
+           == -1)
+    {
+        return NGX_DECLINED;
+    }
+
+    kept->probation = ms;
+#endif
+
+    return NGX_OK;
+}
+
+
+ngx_connection_t *
+ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a)
+{
+    ngx_queue_t       *busy;
     ngx_connection_t  *c;
 
-    c = kept->connection;
+    busy = &ngx_queues_push_pool_bucket(a)->busy;
+    ngx_queue_insert_head(busy, &a->busy_link);
 
-    ngx_queue_remove(&kept->queue);
-    ngx_queues_push_pool_n--;
+    if (a->kept == NULL) {
+        return NULL;
+    }
 
+    c = a->kept->connection;
+
+    a->taken = ngx_current_msec;
+    a->probation = a->kept->probation;
+
+    ngx_queues_push_pool_remove(a->kept);
     ngx_reusable_connection(c, 0);
 
     ngx_del_timer(c->read);
@@ -143,8 +298,8 @@ ngx_queues_push_pool_match(ngx_queues_push_kept_t *kept,
     ngx_addr_t  *addr;
 
     if ((kept->connection->ssl != NULL) != a->request.endpoint->tls
-        || kept->host.len != a->host.len
-        || ngx_memcmp(kept->host.data, a->host.data, a->host.len) != 0)
+        || !ngx_queues_push_pool_is_for(kept, &a->host,
+                                        a->request.endpoint->port))
     {
         return NGX_DECLINED;
     }
@@ -164,10 +319,23 @@ ngx_queues_push_pool_match(ngx_queues_push_kept_t *kept,
 }
 
 
-ngx_int_t
+void
+ngx_queues_push_pool_release(ngx_queues_push_attempt_t *a)
+{
+    ngx_queue_remove(&a->busy_link);
+
+    if (a->connection && ngx_queues_push_pool_keep(a) != NGX_OK) {
+        ngx_queues_push_peer_close(a->connection);
+    }
+
+    a->kept = NULL;
+    a->connection = NULL;
+}
+
+
+static ngx_int_t
 ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
 {
-    ngx_queue_t             *q;
     ngx_connection_t        *c;
     ngx_queues_push_kept_t  *kept;
 
@@ -186,13 +354,15 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
     }
 
     if (ngx_queues_push_pool_n == ngx_queues_push_pool_max) {
-        q = ngx_queue_last(&ngx_queues_push_pool);
-        ngx_queues_push_pool_close(ngx_queue_data(q, ngx_queues_push_kept_t,
-                                                  queue));
+        ngx_queues_push_pool_close(ngx_queues_push_pool_oldest());
     }
 
     ngx_queue_insert_head(&ngx_queues_push_pool, &kept->queue);
+    ngx_queue_insert_head(&kept->bucket->idle, &kept->bucket_link);
     ngx_queues_push_pool_n++;
+
+    kept->idle_since = ngx_current_msec;
+    kept->idle_limit = a->response.idle;
 
     if (c->ssl) {
         ngx_ssl_free_buffer(c);
@@ -212,7 +382,7 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
     ngx_queues_net_event_cancel(c->read);
     ngx_queues_net_event_cancel(c->write);
 
-    ngx_add_timer(c->read, a->response.idle);
+    ngx_add_timer(c->read, ngx_min(kept->idle_limit, NGX_QUEUES_PUSH_IDLE));
 
     /* who needs a connection may have this one's place */
 
@@ -263,7 +433,7 @@ ngx_queues_push_pool_create(ngx_queues_push_attempt_t *a)
     c = a->connection;
     addr = &a->addrs[a->current];
 
-    kept = ngx_palloc(c->pool, sizeof(ngx_queues_push_kept_t));
+    kept = ngx_pcalloc(c->pool, sizeof(ngx_queues_push_kept_t));
     if (kept == NULL) {
         return NULL;
     }
@@ -274,7 +444,10 @@ ngx_queues_push_pool_create(ngx_queues_push_attempt_t *a)
     }
 
     kept->host.len = a->host.len;
+    kept->port = a->request.endpoint->port;
+    kept->bucket = ngx_queues_push_pool_bucket(a);
     kept->connection = c;
+    kept->opened = a->started;
     kept->socklen = addr->socklen;
     ngx_memcpy(&kept->sockaddr, addr->sockaddr, addr->socklen);
 
@@ -299,7 +472,13 @@ ngx_queues_push_pool_handler(ngx_event_t *ev)
 
     c = ev->data;
 
-    if (!c->close && !ev->timedout && ngx_queues_push_pool_silent(c)) {
+    if (!c->close && ev->timedout) {
+        ev->timedout = 0;
+        ngx_queues_push_pool_expire(c->data);
+        return;
+    }
+
+    if (!c->close && ngx_queues_push_pool_silent(c)) {
         ev->ready = 0;
 
         if (ngx_handle_read_event(ev, 0) == NGX_OK) {
@@ -318,12 +497,134 @@ ngx_queues_push_pool_dummy_handler(ngx_event_t *ev)
 }
 
 
+/* Runs when the connection becomes old, and again at its idle limit. */
+
+static void
+ngx_queues_push_pool_expire(ngx_queues_push_kept_t *kept)
+{
+    ngx_msec_t  idle;
+
+    idle = ngx_current_msec - kept->idle_since;
+
+    if (idle >= kept->idle_limit
+        || ngx_current_msec - kept->opened >= NGX_QUEUES_PUSH_LIFETIME
+        || !ngx_queues_push_pool_is_last(kept)
+        || ngx_queues_push_pool_is_crowded())
+    {
+        ngx_queues_push_pool_close(kept);
+        return;
+    }
+
+    ngx_add_timer(kept->connection->read, kept->idle_limit - idle);
+
+    if (!ngx_queues_push_pool_sweep.timer_set) {
+        ngx_add_timer(&ngx_queues_push_pool_sweep,
+                      NGX_QUEUES_PUSH_SWEEP_INTERVAL);
+    }
+}
+
+
+/* A server with few slots needs them back, and a burst must not fill the pool. */
+
+static ngx_uint_t
+ngx_queues_push_pool_is_last(ngx_queues_push_kept_t *kept)
+{
+    ngx_queue_t                *list, *q;
+    ngx_queues_push_kept_t     *other;
+    ngx_queues_push_attempt_t  *a;
+
+    list = &kept->bucket->idle;
+
+    for (q = ngx_queue_head(list);
+         q != ngx_queue_sentinel(list);
+         q = ngx_queue_next(q))
+    {
+        other = ngx_queue_data(q, ngx_queues_push_kept_t, bucket_link);
+
+        if (other != kept
+            && ngx_queues_push_pool_is_for(kept, &other->host, other->port))
+        {
+            return 0;
+        }
+    }
+
+    list = &kept->bucket->busy;
+
+    for (q = ngx_queue_head(list);
+         q != ngx_queue_sentinel(list);
+         q = ngx_queue_next(q))
+    {
+        a = ngx_queue_data(q, ngx_queues_push_attempt_t, busy_link);
+
+        if (ngx_queues_push_pool_is_for(kept, &a->host,
+                                        a->request.endpoint->port))
+        {
+            return 0;
+        }
+    }
+
+    return 1;
+}
+
+
+/*
+ * Whether three quarters of the connections or files are in use.  Near its
+ * limits, nginx closes other sites' idle connections, or rejects their clients.
+ * The kernel assigns the lowest free number, so one descriptor shows the use.
+ */
+
+static ngx_uint_t
+ngx_queues_push_pool_is_crowded(void)
+{
+    return ngx_cycle->free_connection_n < ngx_cycle->connection_n / 4
+           || fcntl((int) (ngx_queues_push_pool_files / 4 * 3), F_GETFD) != -1;
+}
+
+
+/* Old connections also give way to a site that becomes busy later. */
+
+static void
+ngx_queues_push_pool_sweep_handler(ngx_event_t *ev)
+{
+    ngx_uint_t               n;
+    ngx_queues_push_kept_t  *kept;
+
+    n = ngx_queues_push_pool_is_crowded() ? NGX_QUEUES_PUSH_SWEEP_COUNT : 0;
+
+    while (ngx_queues_push_pool_n) {
+        kept = ngx_queues_push_pool_oldest();
+
+        if (n-- == 0 || !ngx_queues_push_pool_is_old(kept)) {
+            ngx_add_timer(ev, NGX_QUEUES_PUSH_SWEEP_INTERVAL);
+            return;
+        }
+
+        ngx_queues_push_pool_close(kept);
+    }
+}
+
+
+static ngx_queues_push_kept_t *
+ngx_queues_push_pool_oldest(void)
+{
+    return ngx_queue_data(ngx_queue_last(&ngx_queues_push_pool),
+                          ngx_queues_push_kept_t, queue);
+}
+
+
+static void
+ngx_queues_push_pool_remove(ngx_queues_push_kept_t *kept)
+{
+    ngx_queue_remove(&kept->queue);
+    ngx_queue_remove(&kept->bucket_link);
+    ngx_queues_push_pool_n--;
+}
+
+
 static void
 ngx_queues_push_pool_close(ngx_queues_push_kept_t *kept)
 {
-    ngx_queue_remove(&kept->queue);
-    ngx_queues_push_pool_n--;
-
+    ngx_queues_push_pool_remove(kept);
     ngx_queues_push_peer_close(kept->connection);
 }
 
@@ -331,13 +632,9 @@ ngx_queues_push_pool_close(ngx_queues_push_kept_t *kept)
 void
 ngx_queues_push_pool_drain(void)
 {
-    ngx_queue_t  *q;
-
     ngx_queues_push_pool_drained = 1;
 
-    while (!ngx_queue_empty(&ngx_queues_push_pool)) {
-        q = ngx_queue_head(&ngx_queues_push_pool);
-        ngx_queues_push_pool_close(ngx_queue_data(q, ngx_queues_push_kept_t,
-                                                  queue));
+    while (ngx_queues_push_pool_n) {
+        ngx_queues_push_pool_close(ngx_queues_push_pool_oldest());
     }
 }

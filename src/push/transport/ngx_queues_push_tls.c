@@ -161,3 +161,10 @@ ngx_queues_push_tls_closed(ngx_connection_t *c)
 
     return (SSL_get_shutdown(c->ssl->connection) & SSL_RECEIVED_SHUTDOWN) != 0;
 }
+
+
+uint64_t
+ngx_queues_push_tls_written(ngx_connection_t *c)
+{
+    return c->ssl ? BIO_number_written(SSL_get_wbio(c->ssl->connection)) : 0;
+}

@@ -107,7 +107,7 @@ ngx_queues_push_upstream_init(ngx_queues_push_attempt_t *a)
 
     a->response.r = r;
     a->response.buf = &u->buffer;
-    a->response.idle = NGX_QUEUES_PUSH_IDLE;
+    a->response.idle = u->ssl ? NGX_QUEUES_PUSH_IDLE_TLS : NGX_QUEUES_PUSH_IDLE;
 
     ngx_http_upstream_init(r);
 }
@@ -159,6 +159,7 @@ ngx_queues_push_upstream_output(void *data, ngx_chain_t *in)
 
     if (rc == NGX_OK) {
         a->state = NGX_QUEUES_PUSH_READ;
+        a->request_end = ngx_queues_push_tls_written(c);
     }
 
     if (rc == NGX_ERROR) {

@@ -10,7 +10,7 @@ package NgxQueues::Endpoint;
 # new: files (certificate, key), certificates ({ name => files }: for this name
 # in SNI), version ('TLSv1_1': only this one), demanding (1: clients must have a
 # certificate), plain (1: without TLS), rcvbuf (bytes of its sockets' receive
-# buffers), host ('127.0.0.1').
+# buffers), host ('127.0.0.1'), port, slots (connections that it serves at a time).
 #
 # on(PATH, BEHAVIOUR...): of requests with this path, the query not counted; '*'
 # for all that have none of their own. The first one is for the first request
@@ -40,6 +40,7 @@ package NgxQueues::Endpoint;
 #     at                'head', 'half': the answer is begun when so much of the
 #                       request has been read; nothing more is read then
 #     read              [bytes, seconds]: the request's body, so much at a time
+#     pause             seconds before the request's body is read
 #     delay             seconds before the answer
 #     hold              a name: the answer waits for $e->release(name), which
 #                       lets go those that wait then, and with always => 1 also
@@ -84,7 +85,8 @@ my $json = JSON::XS->new->utf8->allow_nonref;
 sub new {
     my ($class, %options) = @_;
 
-    my $self = bless { port => free_port(), requests => [], base => 0 }, $class;
+    my $self = bless { port => $options{port} // free_port(), requests => [],
+                       base => 0 }, $class;
 
     $self->{helper} = NgxQueues::Helper->start('NgxQueues::Endpoint::Server',
         { %options, port => $self->{port} });
@@ -108,6 +110,11 @@ sub release {
 
 sub down { $_[0]{helper}->call('down') }
 sub up { $_[0]{helper}->call('up') }
+
+# The open connections ignore all packets from now on, as behind a firewall that
+# has forgotten them. Returns false if the kernel does not permit that.
+
+sub drop { $_[0]{helper}->call('drop') }
 
 # all connections: { number, opened, sni, requests, closed, end }
 

@@ -29,6 +29,7 @@ package NgxQueues::Server;
 #     module           the path of another build of the module
 #     accept           the risks in queues_redis_accept: those of a test Redis
 #     log_level        info
+#     timers           a monotonic NgxQueues::Clock for nginx
 #     start            0: do not start yet
 #     wait_for_redis   0: a start does not wait for the workers' connections
 #
@@ -314,6 +315,7 @@ sub start {
     my $log_offset = -s "$dir/error.log" || 0;
 
     push @{ $self->{prefixes} }, $prefix;
+    $env = { %$env, $self->{timers}->env } if $self->{timers};
 
     # should the test be killed, its death ends nginx in good order
 

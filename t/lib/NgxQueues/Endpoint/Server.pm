@@ -9,7 +9,7 @@ use warnings;
 use Errno qw/EAGAIN EWOULDBLOCK EINTR/;
 use IO::Socket::IP;
 use IO::Socket::SSL;
-use Socket qw/SOL_SOCKET SO_LINGER SO_RCVBUF/;
+use Socket qw/SOL_SOCKET SO_ATTACH_FILTER SO_LINGER SO_RCVBUF/;
 use Time::HiRes 'time';
 
 use NgxQueues::Endpoint::Answer;
@@ -25,6 +25,7 @@ my %commands = (
     release => \&release,
     down => sub { undef $listen; finish($_, 'here', 'close') for values %conns },
     up => sub { bind_port(); 1 },
+    drop => sub { !grep { !drop_packets($_) } values %conns },
     connections => sub { [map { { %$_ } } @history] },
     most => sub { $most{$_[0]} || 0 },
     open => sub { $open{$_[0]} || 0 },
@@ -74,6 +75,19 @@ sub bind_port {
         if $config->{rcvbuf};
 }
 
+sub has_slot {
+    return $listen && (!$config->{slots} || keys %conns < $config->{slots});
+}
+
+sub drop_packets {
+    my ($c) = @_;
+
+    my $return_zero = pack 'S C C L', 6, 0, 0, 0;   # a BPF instruction
+
+    return setsockopt $c->{fh}, SOL_SOCKET, SO_ATTACH_FILTER,
+                      pack 'S x![P] P', 1, $return_zero;
+}
+
 # one certificate for each name, '' for all others
 
 sub context {
@@ -98,7 +112,7 @@ sub wait_events {
     my $now = time;
     my $wait = 60;
 
-    vec($r, fileno $_, 1) = 1 for $control, $listen || ();
+    vec($r, fileno $_, 1) = 1 for $control, has_slot() ? $listen : ();
 
     for my $c (values %conns) {
         vec($r, $c->{fd}, 1) = 1 if wants_read($c);
@@ -127,7 +141,7 @@ sub wants_read {
 }
 
 sub accept_all {
-    while (my $fh = $listen->accept) {
+    while (my $fh = has_slot() && $listen->accept) {
         $fh->blocking(0);
         setsockopt $fh, 6, 1, 1;                    # TCP_NODELAY
 
@@ -237,6 +251,8 @@ sub receive {
     my $pace = $c->{state} eq 'body' && $c->{behaviour}{read};
     my $size = $pace ? $pace->[0] : 65536;
 
+    delete @$c{qw/pace_until wake/} if $c->{pace_until} && !$pace;
+
     while (1) {
         my $n = sysread($c->{fh}, my $bytes, $size);
 
@@ -334,6 +350,9 @@ sub begin {
 
     $c->{behaviour} = (@$list > 1 ? shift @$list : $list->[0]) || {};
     $c->{state} = 'body';
+
+    @$c{qw/pace_until wake/} = (time + $c->{behaviour}{pause}) x 2
+        if $c->{behaviour}{pause};
 
     push @news, $c->{request};
 }
