@@ -17,11 +17,16 @@ static ngx_int_t ngx_queues_push_peer_get(ngx_peer_connection_t *pc,
 static ngx_int_t ngx_queues_push_peer_connect(ngx_queues_push_attempt_t *a,
     ngx_peer_connection_t *pc);
 static ngx_msec_t ngx_queues_push_peer_timeout(ngx_queues_push_attempt_t *a);
+static ngx_uint_t ngx_queues_push_peer_has_route(ngx_addr_t *addr);
 static void ngx_queues_push_peer_intercept(ngx_http_request_t *r);
 static void ngx_queues_push_peer_handler(ngx_event_t *ev);
 static void ngx_queues_push_peer_free(ngx_peer_connection_t *pc, void *data,
     ngx_uint_t state);
 static void ngx_queues_push_peer_failed(ngx_queues_push_attempt_t *a);
+static ngx_queues_push_progress_e ngx_queues_push_peer_progress(
+    ngx_queues_push_attempt_t *a);
+static void ngx_queues_push_peer_record(ngx_queues_push_attempt_t *a,
+    ngx_queues_push_progress_e progress);
 static ngx_uint_t ngx_queues_push_peer_may_resend(ngx_queues_push_attempt_t *a);
 
 
@@ -116,15 +121,19 @@ ngx_queues_push_peer_connect(ngx_queues_push_attempt_t *a,
 }
 
 
-/* an address that drops packets must leave time for the others */
+/* an address that drops packets must leave time for those with a route */
 
 static ngx_msec_t
 ngx_queues_push_peer_timeout(ngx_queues_push_attempt_t *a)
 {
-    ngx_uint_t      n;
+    ngx_uint_t      i, n;
     ngx_msec_int_t  left;
 
-    n = a->naddrs - a->current;
+    n = 1;
+
+    for (i = a->current + 1; i < a->naddrs; i++) {
+        n += ngx_queues_push_peer_has_route(&a->addrs[i]);
+    }
 
     if (n == 1) {
         return a->subrequest->upstream->conf->send_timeout;
@@ -136,6 +145,28 @@ ngx_queues_push_peer_timeout(ngx_queues_push_attempt_t *a)
     left = ngx_max(left, NGX_QUEUES_PUSH_LIMIT_MIN);
 
     return ngx_min(left, NGX_QUEUES_PUSH_LIMIT_MAX);
+}
+
+
+/* connect() on a UDP socket looks up the route, and sends nothing */
+
+static ngx_uint_t
+ngx_queues_push_peer_has_route(ngx_addr_t *addr)
+{
+    int           rc;
+    ngx_socket_t  s;
+
+    s = ngx_socket(addr->sockaddr->sa_family, SOCK_DGRAM, 0);
+
+    if (s == (ngx_socket_t) -1) {
+        return ngx_socket_errno != EAFNOSUPPORT;
+    }
+
+    rc = connect(s, addr->sockaddr, addr->socklen);
+
+    (void) ngx_close_socket(s);
+
+    return rc == 0;
 }
 
 
@@ -242,7 +273,7 @@ ngx_queues_push_peer_free(ngx_peer_connection_t *pc, void *data,
 static void
 ngx_queues_push_peer_failed(ngx_queues_push_attempt_t *a)
 {
-    u_char  text[128];
+    ngx_queues_push_progress_e  progress;
 
     if (ngx_queues_push_peer_may_resend(a)) {
         a->current = 0;
@@ -254,24 +285,69 @@ ngx_queues_push_peer_failed(ngx_queues_push_attempt_t *a)
         return;
     }
 
-    if (++a->current < a->naddrs) {
-        return;
+    progress = ngx_queues_push_peer_progress(a);
+
+    /* of equals the last counts, since a certificate check replaces a->text */
+
+    if (progress >= a->furthest.progress) {
+        ngx_queues_push_peer_record(a, progress);
     }
+
+    if (++a->current == a->naddrs) {
+        ngx_queues_push_attempt_fail(a, a->furthest.class, a->furthest.reason);
+    }
+}
+
+
+static ngx_queues_push_progress_e
+ngx_queues_push_peer_progress(ngx_queues_push_attempt_t *a)
+{
+    /* a later "No route to host" comes from the endpoint's network */
+
+    if (a->connection == NULL && a->connect_error != NGX_ECONNREFUSED) {
+        return NGX_QUEUES_PUSH_NO_ROUTE;
+    }
+
+    if (a->connect_error) {
+        return (a->connect_error == NGX_ETIMEDOUT) ? NGX_QUEUES_PUSH_TIMED_OUT
+                                                   : NGX_QUEUES_PUSH_REFUSED;
+    }
+
+    if (a->connection->write->timedout) {
+        return NGX_QUEUES_PUSH_TIMED_OUT;
+    }
+
+    return (a->state == NGX_QUEUES_PUSH_HANDSHAKE) ? NGX_QUEUES_PUSH_TLS_FAILED
+                                                   : NGX_QUEUES_PUSH_REFUSED;
+}
+
+
+static void
+ngx_queues_push_peer_record(ngx_queues_push_attempt_t *a,
+    ngx_queues_push_progress_e progress)
+{
+    u_char                              text[128];
+    ngx_queues_push_address_failure_t  *failure;
+
+    failure = &a->furthest;
+
+    failure->progress = progress;
+    failure->class = NGX_QUEUES_STAT_CONNECTION;
+    failure->reason = "Could not connect to the endpoint.";
 
     if (a->connect_error) {
         *ngx_strerror(a->connect_error, text, sizeof(text) - 1) = '\0';
 
-        ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_CONNECTION,
-            ngx_queues_push_attempt_text(a, "Could not connect to the endpoint",
-                                         (const char *) text));
+        failure->reason = ngx_queues_push_attempt_text(a,
+                   "Could not connect to the endpoint", (const char *) text);
 
-    } else if (a->state == NGX_QUEUES_PUSH_HANDSHAKE) {
-        ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_TLS,
-                                     ngx_queues_push_tls_error(a));
+    } else if (progress == NGX_QUEUES_PUSH_TLS_FAILED) {
+        failure->class = NGX_QUEUES_STAT_TLS;
+        failure->reason = ngx_queues_push_tls_error(a);
 
-    } else {
-        ngx_queues_push_attempt_fail(a, NGX_QUEUES_STAT_CONNECTION,
-                                     "Could not connect to the endpoint.");
+    } else if (progress == NGX_QUEUES_PUSH_TIMED_OUT) {
+        failure->class = NGX_QUEUES_STAT_TIMEOUT;
+        failure->reason = "Connecting to the endpoint timed out.";
     }
 }
 
