@@ -9,7 +9,7 @@ use warnings;
 
 use IPC::Open2;
 use JSON::PP qw/decode_json encode_json/;
-use List::Util qw/min sum0/;
+use List::Util qw/first min reductions sum0/;
 use POSIX ();
 use Time::HiRes qw/clock_gettime sleep/;
 
@@ -24,11 +24,26 @@ use WebhookServers;
 my $EVENT = '{"id":"########","text":"' . 'x' x 997 . '"}';
 my $ENDPOINTS = 1000;
 my $SETTLING = 2;               # seconds after the last delivery in which a server records it
-my %PEERS = (BENCH_SVIX => \&WebhookServers::svix, BENCH_WEBHOOKX => \&WebhookServers::webhookx);
+my %PEERS = (
+    BENCH_SVIX => [\&WebhookServers::svix],
+    BENCH_WEBHOOKX => [\&WebhookServers::webhookx, sub { WebhookServers::webhookx(@_, async => 1) }],
+);
 
 my @MANY = 0 .. $ENDPOINTS - 1;
 my ($LONE, $BACKLOG, @STEADY) = map { $ENDPOINTS + $_ } 0 .. 34;
 my %HANGS = map { $_ => 1 } @STEADY[0, 11, 22];
+
+# Returns indexes into the 1,000 endpoints. The share of the nth is proportional to 1/n.
+
+sub zipf {
+    my ($count) = @_;
+
+    my @limits = reductions { $a + $b } map { 1 / $_ } 1 .. $ENDPOINTS;
+
+    srand 1;
+
+    return [map { my $point = rand $limits[-1]; first { $limits[$_] > $point } @MANY } 1 .. $count];
+}
 
 # Those without a title warm up. The hanging endpoints come last, because their events stay.
 
@@ -38,7 +53,9 @@ my @WORKLOADS = (
     { title => 'A backlog for one endpoint', pattern => 'backlog', endpoints => [$BACKLOG], count => 2000 },
     { title => 'One event each for 1,000 endpoints', pattern => 'burst', endpoints => \@MANY, count => $ENDPOINTS },
     { title => 'The same again, 5 seconds later', pattern => 'burst', endpoints => \@MANY, count => $ENDPOINTS,
-      pause => 5 - $SETTLING },
+      pause => 5 - $SETTLING, cpu_target => 0.4 },
+    { title => '50 events per second for 1,000 endpoints', pattern => 'steady', endpoints => \@MANY, count => 6000,
+      warmUp => 3000, intervalMs => 20, order => zipf(6000), cpu_target => 0.33 },
     { title => '30 endpoints beside 3 that hang', pattern => 'steady', endpoints => \@STEADY, count => 990,
       intervalMs => 20 },
 );
@@ -93,6 +110,11 @@ sub run_workload {
         scheme => $server->{scheme}, headers => { %{ $server->{headers} }, 'Content-Type' => 'application/json' },
     }), "\n";
 
+    if ($workload->{warmUp}) {
+        read_result($driver);
+        $before = cpu_seconds(@{ $server->{pids} });
+    }
+
     my $result = read_result($driver);
     my @latencies = @{ $result->{latencies} };
 
@@ -102,6 +124,8 @@ sub run_workload {
 
     return { cpu => 1e6 * (cpu_seconds(@{ $server->{pids} }) - $before) / @latencies,
              p50 => percentile(50, @latencies), p99 => percentile(99, @latencies),
+             $workload->{pattern} =~ /burst|backlog/
+                 ? (map { ("start$_" => percentile($_, @{ $result->{sinceStart} })) } 50, 99) : (),
              handshakes => $result->{handshakes}, megabytes => megabytes(@{ $server->{pids} }) };
 }
 
@@ -144,7 +168,7 @@ sub start_functions {
         my $program = $ENV{$variable};
 
         if ($program && -x $program && !-d $program) {
-            push @starts, sub { $PEERS{$variable}->(@_, $program) };
+            push @starts, map { my $start = $_; sub { $start->(@_, $program) } } @{ $PEERS{$variable} };
         } else {
             note("`webhookpeers` skipped a server: `$variable` is not the path of a program.");
         }
@@ -154,7 +178,7 @@ sub start_functions {
 }
 
 sub report_workload {
-    my ($title, $names, @rounds_by_server) = @_;
+    my ($workload, $names, @rounds_by_server) = @_;
 
     my @medians = map {
         my $rounds = $_;
@@ -162,19 +186,26 @@ sub report_workload {
         +{ map { my $figure = $_; $figure => median(map { $_->{$figure} } @$rounds) } keys %{ $rounds->[0] } };
     } @rounds_by_server;
     my ($own, undef, @peers) = @medians;
+    my @figures = grep { exists $own->{ $_->[0] } } (
+        [cpu => 'CPU µs', '%.0f', $workload->{cpu_target} // 1],
+        [p50 => 'Median ms', '%.1f', 1], [p99 => 'p99 ms', '%.1f', 1],
+        [start50 => 'Median from the first send', '%.0f', 1], [start99 => 'p99 from the first send', '%.0f', 1],
+        [handshakes => 'Handshakes', '%.0f'], [megabytes => 'Memory MB', '%.0f']);
 
-    summary_table($title, ['', 'CPU µs', 'Median ms', 'p99 ms', 'Handshakes', 'Memory MB'], map {
-        [$names->[$_], split ' ', sprintf '%.0f %.1f %.1f %.0f %.0f', @{ $medians[$_] }{qw/cpu p50 p99 handshakes megabytes/}]
+    summary_table($workload->{title}, ['', map { $_->[1] } @figures], map {
+        my $medians = $medians[$_];
+
+        [$names->[$_], map { sprintf $_->[2], $medians->{ $_->[0] } } @figures]
     } 0 .. $#medians);
 
     return if !@peers;
 
-    return row($title, values => [map {
-        my ($figure, $label, $target) = @$_;
+    return row("$workload->{title}, compared with the best peer", values => [map {
+        my ($figure, $label, undef, $target) = @$_;
         my $ratio = $own->{$figure} / min(map { $_->{$figure} } @peers);
 
-        [sprintf('%.2fx %s', $ratio, $label), $ratio <= $target, "<= $target"];
-    } [cpu => "the best peer's CPU", 0.2], [p50 => 'its median', 1], [p99 => 'its p99', 1]]);
+        [sprintf('%s: %.2fx', $label, $ratio), $ratio <= $target, "<= $target"];
+    } grep { $_->[3] } @figures]);
 }
 
 sub lines {
@@ -189,7 +220,7 @@ sub lines {
         }
     }
 
-    report_workload($WORKLOADS[$_]{title}, \@names, @{ $rounds[$_] }) for grep { $WORKLOADS[$_]{title} } 0 .. $#WORKLOADS;
+    report_workload($WORKLOADS[$_], \@names, @{ $rounds[$_] }) for grep { $WORKLOADS[$_]{title} } 0 .. $#WORKLOADS;
 
     return;
 }

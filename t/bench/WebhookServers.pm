@@ -156,8 +156,10 @@ sub svix {
              headers => { Authorization => "Bearer $token" }, subscribe => $subscribe };
 }
 
+# With async => 1, it confirms an event from Redis instead of PostgreSQL.
+
 sub webhookx {
-    my ($ca, $program) = @_;
+    my ($ca, $program, %options) = @_;
 
     my ($redis, $postgresql, %server) = databases();
     my ($port, $admin_port) = (free_port(), free_port());
@@ -176,7 +178,8 @@ sub webhookx {
 
     output(@webhookx, qw/db up/);
     push @{ $server{pids} }, Brokers::daemon($admin_port, @webhookx, 'start');
-    $create->(sources => { type => 'http', config => { http => { path => '/', methods => ['POST'] } } });
+    $create->(sources => { type => 'http', async => $options{async} ? \1 : \0,
+                           config => { http => { path => '/', methods => ['POST'] } } });
 
     my $subscribe = sub {
         my ($name, $url, $event) = @_;
@@ -189,7 +192,9 @@ sub webhookx {
         return { url => "http://127.0.0.1:$port/", body => qq({"event_type":"$name","data":$event}), secret => $secret };
     };
 
-    return { %server, name => (output(@webhookx, 'version') =~ /(WebhookX \S+)/)[0], scheme => 'webhookx',
+    my ($name) = output(@webhookx, 'version') =~ /(WebhookX \S+)/;
+
+    return { %server, name => $options{async} ? "$name, async" : $name, scheme => 'webhookx',
              headers => {}, subscribe => $subscribe };
 }
 

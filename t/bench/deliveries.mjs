@@ -3,7 +3,7 @@
 //     node deliveries.mjs CERTIFICATE KEY ENDPOINTS
 //
 // It prints the endpoints' ports. Each input line is then a workload, and gets a line
-// with its result. Both are JSON.
+// with its result. Both are JSON. A workload with a warm-up first gets a line when that ends.
 
 import assert from "node:assert/strict"
 import { createHmac } from "node:crypto"
@@ -57,7 +57,10 @@ async function receive(port, delivery, response) {
   run.events.delete(event.id)
   await run.released
   response.end()
-  run.latencies.push(performance.now() - event.sentAt)
+  if (event.counts) {
+    run.latencies.push(performance.now() - event.sentAt)
+    run.sinceStart.push(performance.now() - run.start)
+  }
   run.watchdog.refresh()
   event.delivered()
 }
@@ -73,9 +76,14 @@ async function listen() {
 }
 
 // Resolves when the server has confirmed the event.
-async function send(number) {
-  const target = run.targets[number % run.targets.length]
-  const event = { id: String(++lastId).padStart(ID.length, "0"), target, sentAt: performance.now() }
+async function send(number, sentAt = performance.now()) {
+  const target = run.targets[run.order?.[number] ?? number % run.targets.length]
+  const event = { id: String(++lastId).padStart(ID.length, "0"), target, sentAt, counts: number >= run.warmUp }
+
+  if (number && number === run.warmUp) {
+    run.handshakes = 0
+    console.log("{}")
+  }
 
   if (!target.hangs) run.deliveries.push(new Promise(resolve => { event.delivered = resolve }))
   run.events.set(event.id, event)
@@ -96,14 +104,17 @@ const patterns = {
     }
   },
 
-  // The schedule does not wait for the server.
+  // The schedule does not wait for the server, and latency counts from the scheduled time.
   async steady({ count, intervalMs }) {
-    const start = performance.now()
+    const sends = []
 
-    await Promise.all(Array.from({ length: count }, async (_, number) => {
-      await sleep(start + number * intervalMs - performance.now())
-      await send(number)
-    }))
+    for (let number = 0; number < count; number++) {
+      const due = run.start + number * intervalMs
+
+      while (performance.now() < due) await sleep(Math.ceil(due - performance.now()))
+      sends.push(send(number, due))
+    }
+    await Promise.all(sends)
   },
 
   async burst({ count }) {
@@ -126,15 +137,16 @@ for await (const line of createInterface({ input: process.stdin })) {
   const workload = JSON.parse(line)
 
   run = {
-    ...workload, agent: new Agent({ keepAlive: true }), events: new Map(), deliveries: [], latencies: [],
-    handshakes: 0, repeats: 0, watchdog: setTimeout(() => assert.fail(`${run.events.size} events did not arrive`), STALL_MS),
+    warmUp: 0, ...workload, agent: new Agent({ keepAlive: true }), events: new Map(), deliveries: [], latencies: [],
+    start: performance.now(), sinceStart: [], handshakes: 0, repeats: 0,
+    watchdog: setTimeout(() => assert.fail(`${run.events.size} events did not arrive`), STALL_MS),
   }
 
   await patterns[workload.pattern](workload)
   await Promise.all(run.deliveries)
   clearTimeout(run.watchdog)
   run.agent.destroy()
-  console.log(JSON.stringify({ latencies: run.latencies, handshakes: run.handshakes, repeats: run.repeats }))
+  console.log(JSON.stringify({ latencies: run.latencies, sinceStart: run.sinceStart, handshakes: run.handshakes, repeats: run.repeats }))
 }
 
 process.exit()
