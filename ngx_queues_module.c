@@ -248,6 +248,17 @@ ngx_queues_postconfiguration(ngx_conf_t *cf)
     }
 
     if (!qmcf->used) {
+
+        /* if it started, an idle node would deliver from an unknown address */
+
+        if (qmcf->push.on == 1) {
+            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+                          "\"queues_push on\" has no effect: the module starts "
+                          "only with \"queues_queue\" or an API location; add "
+                          "\"location = /healthz { queues_health; }\" to a "
+                          "\"server\" block");
+        }
+
         return NGX_OK;
     }
 

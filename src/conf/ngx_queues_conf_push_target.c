@@ -165,7 +165,8 @@ ngx_queues_conf_target_problem(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
     clcf = loc_conf[ngx_http_core_module.ctx_index];
 
     if (qmcf->push.on == 0) {
-        return "push is off on this node; remove \"queues_push off\"";
+        return "push is off on this node; remove \"queues_push off\", unless "
+               "another node delivers to this target";
     }
 
     if (!qmcf->used) {

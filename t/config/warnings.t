@@ -52,6 +52,8 @@ warns('a target with push off',
 warns('push off alone', { http => "$queue queues_push off;" });
 warns('a target alone', { http => '', locations => target($proxy) },
       'the module starts only with');
+warns('push on alone', { http => 'queues_push on;' }, '"queues_push on" has no effect');
+warns("'$_' alone", { http => $_ }) for 'queues_push off;', 'resolver 127.0.0.1;';
 
 warns('a memory limit without a unit',
       { http => "$queue queues_project_limit o/p memory=256;" },

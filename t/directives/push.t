@@ -192,3 +192,31 @@ invalid "queues_push_max_deliveries 0": specify a number of 1 to 10000
 --- response_body_like eval
 [map { "acknowledgeOn.*$_" } ('from 300 to 499') x 2, ('asks for a retry') x 2,
                              '410, which is also in pauseOn', '0 to 10']
+
+
+
+=== TEST 12: queues_push: on warns if nothing starts the module, which then needs no Redis
+--- http_config
+    queues_push on;
+--- config
+    location = /site { return 204; }
+--- request
+GET /site
+--- error_code: 204
+--- error_log eval
+qr/\[warn\].*"queues_push on" has no effect: .* add "location = \/healthz \{ queues_health; \}"/
+
+
+
+=== TEST 13: queues_push: the warning's fix starts the module
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_push on;
+--- config
+    location = /healthz { queues_health; }
+--- init
+::await_body('/healthz', qr/"ok"/);
+--- request
+GET /healthz
+--- no_error_log
+has no effect
