@@ -347,5 +347,68 @@ story 'reports' => sub {
     stop($consumer, 'TERM', 60);
 };
 
+# The attempts of each event, read from the table, where a removal could leave them.
+
+sub stored_events {
+    spurt("$dir/events.py", <<'END');
+import os, sqlite3
+rows = sqlite3.connect(os.environ["ENDPOINTS"]).execute("SELECT event FROM attempts")
+print(*sorted({event for (event,) in rows}), end="")
+END
+
+    return run("$dir/events.py", []);
+}
+
+sub store_reports {
+    my ($consumer) = start("$top/$EXAMPLE/reports.py", [], PYTHONPATH => "$top/src/clients/python");
+
+    wait_for {
+        my $totals = $client->get(api('/queues/webhook-reports'))->{json}{totals};
+
+        $totals->{acknowledged} == $totals->{sent};
+    } 60;
+
+    return stop($consumer, 'TERM', 60);
+}
+
+my ($commit_9) = slurp("$top/Makefile") =~ /^COMMIT\.release-0\.9\.0 := (\w+)/m;
+my %CREATORS = ('0.8.0' => $RELEASED, '0.9.0' => "$dir/released_9.py");
+
+reap(spawn({ out => $CREATORS{'0.9.0'} }, 'git', '-C', $top, 'show', "$commit_9:$EXAMPLE/sender.py")) == 0
+    or die 'use a full clone: ', slurp($CREATORS{'0.9.0'});
+
+for my $version (sort keys %CREATORS) {
+    story "a removal deletes the attempts, in a table of $version" => sub {
+        my $deliver = sub {
+            my ($name, $event) = @_;
+
+            sender("notify $name paid $event 1");
+            requests($name);
+        };
+
+        run($CREATORS{$version}, ['add', $_, url($_), qw/paid shipped/]) for qw/globex hooli/;
+        $deliver->($_, $_) for qw/globex hooli/;
+        store_reports();
+        sender('types globex paid');
+        run($CREATORS{$version}, ['add', 'globex', url('globex'), 'paid']);
+        is(stored_events(), 'globex hooli', 'a change of types and a repeated add keep them');
+
+        $deliver->('hooli', 'late');
+        killed($CURRENT, 'remove hooli');
+        is(sender('remove hooli'), '', 'a killed removal is repeated');
+        is(stored_events(), 'globex', 'only the other endpoint keeps its attempts');
+
+        sender(['add', 'hooli', url('hooli'), 'paid']);
+        $deliver->('hooli', 'next');
+        store_reports();
+        is(stored_events(), 'globex next', 'a waiting report is not stored, even if the name is used again');
+
+        $client->delete(api('/queues/hooli'));
+        sender(['add', 'hooli', url('hooli'), 'paid']);
+        sender('remove hooli');
+        is(stored_events(), 'globex', 'none are left of a queue that was created again');
+    };
+}
+
 $server->finish;
 done_testing;

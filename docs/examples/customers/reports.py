@@ -15,11 +15,14 @@ def record(job: Job) -> None:
     report = job.data
     with contextlib.closing(open_database()) as database:
         database.execute("BEGIN")  # so that a failed notification is retried
-        inserted = database.execute(  # a report can be received twice
-            "INSERT OR IGNORE INTO attempts VALUES (?, ?, ?, ?, ?, ?, ?)",
+        # A report can be received twice, or after its endpoint's removal.
+        inserted = database.execute(
+            "INSERT OR IGNORE INTO attempts SELECT ?, ?, ?, ?, ?, ?, ?"
+            " WHERE EXISTS (SELECT 1 FROM endpoints WHERE queue = ?)",
             [report["deliveryId"], report["queue"], report["messageId"],
              report["attributes"].get("eventId"), report["at"],
-             report.get("status"), report.get("error", {}).get("message")])
+             report.get("status"), report.get("error", {}).get("message"),
+             report["queue"]])
         if inserted.rowcount and "pausedBy" in report:
             for name, customer in database.execute(
                     "SELECT DISTINCT name, coalesce(customer, name)"

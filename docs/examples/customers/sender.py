@@ -6,7 +6,7 @@ QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \\
 add NAME URL TYPE...       Add an endpoint, and print its secret
 types NAME TYPE...         Replace its event types
 assign NAME CUSTOMER       Set its customer
-remove NAME                Remove it, with its undelivered events
+remove NAME                Remove it, its undelivered events and its attempts
 notify CUSTOMER TYPE ID JSON
                            Send an event to that customer's endpoints
 emit TYPE ID JSON          Send a public event to EVERY customer's endpoints
@@ -48,7 +48,8 @@ DAY = 86_400
 
 # A row of `endpoints` without a type keeps an endpoint that has no exact type.
 # The triggers also apply to programs that know only that table. An endpoint
-# has the customer '' from the start of its removal.
+# has the customer '' from the start of its removal. Attempts are deleted with
+# the last row that has their queue, because nothing else names their customer.
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS endpoints
     (type, name, queue, PRIMARY KEY (type, name));
@@ -58,6 +59,7 @@ CREATE TABLE IF NOT EXISTS owners (name PRIMARY KEY, customer);
 CREATE TABLE IF NOT EXISTS attempts
     (delivery PRIMARY KEY, queue, message, event, at, status, error);
 CREATE INDEX IF NOT EXISTS by_message ON attempts (queue, message);
+CREATE INDEX IF NOT EXISTS by_queue ON endpoints (queue);
 
 CREATE TRIGGER IF NOT EXISTS removing AFTER UPDATE OF type ON endpoints
 WHEN new.type IS NULL BEGIN
@@ -69,6 +71,10 @@ CREATE TRIGGER IF NOT EXISTS removed AFTER DELETE ON endpoints BEGIN
         (SELECT 1 FROM endpoints WHERE name = old.name AND queue = old.queue);
     DELETE FROM owners WHERE name = old.name AND NOT EXISTS
         (SELECT 1 FROM endpoints WHERE name = old.name);
+END;
+CREATE TRIGGER IF NOT EXISTS queue_removed AFTER DELETE ON endpoints
+WHEN NOT EXISTS (SELECT 1 FROM endpoints WHERE queue = old.queue) BEGIN
+    DELETE FROM attempts WHERE queue = old.queue;
 END"""
 
 
