@@ -239,7 +239,8 @@ def add(name: str, url: str, *types: str) -> None:
                    **settings.get("target", {})},
     }, ignore="subscription_exists")
     subscription = created or subscription_of(name)
-    if not created and subscription["target"].get("url") != url:
+    location = subscription["target"].get("name")
+    if not created and not location and subscription["target"]["url"] != url:
         sys.exit(f"{name} exists with another URL. To change it: "
                  f"queuectl subscriptions update {name} --url URL")
     if not created:  # a report queue that was created again has a new id
@@ -249,6 +250,9 @@ def add(name: str, url: str, *types: str) -> None:
         store_types(name, subscription["queue"], types)
     print(created["standardWebhooksSecret"] if created
           else "The endpoint exists. If its secret is lost, rotate it.")
+    if location:
+        print(f"The URL was not applied. {name} delivers to the nginx "
+              f"location {location}, which has its own.", file=sys.stderr)
     if settings and not created:
         print("SETTINGS was not applied. To change an existing endpoint: "
               f"queuectl subscriptions update {name}", file=sys.stderr)
