@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
 # The commands of docs/webhooks/customers.md, and the rest of its two programs.
+# guides_customers_tls.t has the endpoint "umbrella".
 
 use strict;
 use warnings;
@@ -24,7 +25,7 @@ my $server = NgxQueues::Server->new(redis => { clock => 1 },
     http => 'queues_push_allow_localhost on;' . block('docs/webhooks/customers.md', qr/queues_signature/));
 my $client = $server->client;
 my $project = '/v1/organizations/acme/projects/shop';
-my @blocks = blocks('docs/webhooks/customers.md');
+my @blocks = grep { $_->{text} !~ /umbrella/ } blocks('docs/webhooks/customers.md');
 my ($notify) = grep { $_->{text} =~ /sender notify/ } @blocks;
 
 local $ENV{PYTHONDONTWRITEBYTECODE} = 1;
@@ -233,6 +234,36 @@ is($headers->{'x-hub-signature-256'}, 'sha256=' . hmac_sha256_hex($body, 'new-se
 add_moved(redirects => 'For a new endpoint');
 $endpoint->on('/redirects', { status => 302 });
 is(sender('test redirects'), "The endpoint returned 302.\n", 'a redirect counts as delivered');
+
+my ($search) = $guide =~ /`(queuectl messages search NAME .*?)`/;
+
+sender('add found http://localhost:' . $endpoint->port . '/found found');
+$client->patch("$project/queues/found", { finishedRetentionSeconds => 3600, finishedBodies => \1 });
+sender("emit found $_ '\"data-$_\"'") for qw/a b/;
+wait_for { $client->get("$project/queues/found")->{json}{totals}{acknowledged} == 2 };
+
+my ($found) = $shell->run($search =~ s/NAME/found/r =~ s/ID/b/r . ' --json -p acme/shop');
+
+is(join(' ', $found->{out} =~ /data-\w/g), 'data-b', 'a delivered event is found by its id');
+
+# One redrive request moves only 1,000 messages.
+
+sender('remove globex');
+sender('add globex http://localhost:' . $endpoint->port . '/globex', 2000);
+$shell->run('queuectl subscriptions pause globex -p acme/shop');
+$client->post("$project/queues/globex/messages?maxMessages=100", { messages => [({ body => '{}' }) x 100] })
+    for 1 .. 12;
+$server->redis->advance(7 * 86400 + 1);
+
+sub dead_letters { return $client->get("$project/queues/globex-dead")->{json}{counts}{visible} }
+
+wait_for {
+    $client->post("$project/queues/globex/messages/run-now", {});
+    dead_letters() == 1200;
+} 60;
+$guides->after_quickstart(grep { $_->{text} =~ /subscriptions resume/ } @blocks);
+is(dead_letters(), 0, "the guide's recovery redrives all 1,200 dead letters");
+sender('remove globex');
 
 my ($twice) = $shell->run(<<'END');
 QUEUES_PROJECT=acme/shop ENDPOINTS=run/twice.sqlite \

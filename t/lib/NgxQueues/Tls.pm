@@ -8,11 +8,12 @@ package NgxQueues::Tls;
 #
 #     $tls->expired(@names);            ended yesterday
 #     $tls->self_signed(@names);        by no CA
+#     $tls->intermediate;               a CA below this one; its files have the chain
 
 use strict;
 use warnings;
 
-use NgxQueues::Process qw/temp_dir spurt/;
+use NgxQueues::Process qw/temp_dir slurp spurt/;
 
 sub new {
     my ($class) = @_;
@@ -31,6 +32,21 @@ sub new {
 }
 
 sub ca { "$_[0]{dir}/ca.pem" }
+
+sub intermediate {
+    my ($self) = @_;
+
+    my $dir = temp_dir();
+
+    openssl($dir, qw/req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256
+            -nodes -days 30 -subj/, '/CN=intermediate ' . $dir =~ s{.*/}{}r,
+            '-addext', 'keyUsage=critical,keyCertSign,cRLSign',
+            '-CA', $self->ca, '-CAkey', "$self->{dir}/ca.key",
+            '-keyout', 'ca.key', '-out', 'ca.pem');
+
+    return bless { dir => $dir, count => 0,
+                   chain => slurp("$dir/ca.pem") . ($self->{chain} // '') }, ref $self;
+}
 
 sub files {
     my ($self, @names) = @_;
@@ -92,6 +108,8 @@ sub signed {
     openssl($dir, @$command, $old ? qw/-cert ca.pem -keyfile ca.key/
                 : qw/-CA ca.pem -CAkey ca.key -CAcreateserial/,
             '-in', "$n.csr", '-extfile', "$n.ext", '-out', "$n.pem");
+
+    spurt("$dir/$n.pem", slurp("$dir/$n.pem") . $self->{chain}) if $self->{chain};
 
     return $self->named($n);
 }

@@ -33,6 +33,8 @@ my @elsewhere = (
     (map { ["docs/jobs/$_.md", 'python', qr{\A# run/}, 't/docs/run.t'] } 'http', @JOB_FEATURES),
     (map { ["docs/jobs/$_.md", 'js', qr{\A// run/}, 't/docs/run.t'] } @JOB_FEATURES),
     (map { ["docs/requests/$_.md", 'sh', qr/./, 't/docs/run.t'] } qw/replies gates/),
+    (map { ['docs/webhooks/customers.md', $_, qr/umbrella/, 't/docs/guides_customers_tls.t'] }
+         qw/sh nginx/),
     ['docs/webhooks/customers.md', 'sh', qr/./, 't/docs/guides_customers.t'],
     (map { ['docs/webhooks/replay.md', $_, qr/./, 't/enqueue/providers_client.t'] }
          qw/sh nginx/),
