@@ -7,7 +7,7 @@ use strict;
 use warnings;
 
 use IO::Socket::IP;
-use Socket qw/AF_INET SOCK_DGRAM SOL_SOCKET SO_ATTACH_FILTER inet_aton/;
+use Socket qw/AF_INET SOCK_DGRAM SOL_SOCKET SO_ATTACH_FILTER inet_aton pack_sockaddr_in/;
 use Test::More;
 
 use NgxQueues::Process 'slurp';
@@ -23,10 +23,17 @@ if (!@ARGV) {
     exec @unshare, $^X, (map { "-I$_" } @INC), $0, 'inside' or die "unshare: $!\n";
 }
 
-my ($SIOCSIFFLAGS, $IFF_UP) = (0x8914, 1);
+my ($SIOCSIFFLAGS, $SIOCSIFADDR, $IFF_UP) = (0x8914, 0x8916, 1);
 
-socket my $control, AF_INET, SOCK_DGRAM, 0 or die "socket: $!\n";
-ioctl $control, $SIOCSIFFLAGS, my $request = pack 'a16 s x22', 'lo', $IFF_UP or die "loopback: $!\n";
+sub set_interface {
+    my ($name, $command, $value) = @_;
+
+    socket my $control, AF_INET, SOCK_DGRAM, 0 or die "socket: $!\n";
+
+    return ioctl($control, $command, my $request = pack 'a16 a24', $name, $value) || die "$name: $!\n";
+}
+
+set_interface('lo', $SIOCSIFFLAGS, pack 's', $IFF_UP);
 
 my $p = NgxQueues::StoppedPush->new(push => 'queues_push_allow_address ::1 192.0.2.0/24 2001:db8::/32;');
 my $port = $p->endpoint->port;
@@ -122,6 +129,18 @@ sub is_waiting_for {
 
     return $name eq 'dropping' ? $sockets =~ /: \S+ $hex 02 / : $sockets =~ /: $hex \S+ 01 \w+:0*[1-9A-F]/;
 }
+
+subtest 'a route that disappears during the attempt' => sub {
+    set_interface('lo:1', $SIOCSIFADDR, pack_sockaddr_in(0, inet_aton($address{no_route})));
+
+    my $s = attempt('silent no_route');
+
+    wait_for { is_waiting_for('silent') };
+    set_interface('lo:1', $SIOCSIFFLAGS, pack 's', 0);
+    $p->elapse(5);
+    is(wait_for { $s->last_error }, 'timeout', 'leaves the timeout of the first address');
+    $s->delete;
+};
 
 subtest 'a handshake that takes 7 seconds, before an address without a route' => sub {
     my $slow = $p->another_endpoint(slots => 1);

@@ -160,12 +160,18 @@ for my $case (
         push @clients, clients($p, $peak - @clients);
         is(scalar(grep { is_served($_) } @clients), $peak, 'so the site keeps all its clients');
 
-        splice @clients, 200;
         $p->deliver(my $s = $p->customer);
         $p->elapse(3.99);
         is($p->kept($s), 1, 'a connection is still kept for 4 seconds');
         $p->elapse(0.01);
         is($p->kept($s), 0, 'but no longer');
+
+        # Some clients stay after the peak, and keep their high descriptors.
+
+        @clients = @clients[ grep { $_ % 3 == 0 } 0 .. $#clients ];
+        $p->deliver($s);
+        $p->elapse(10);
+        is($p->kept($s), 1, 'after the peak, it is kept for longer again');
         unlike($p->server->error_log, qr/are not enough|Too many open files/, 'nginx never runs short');
         $p->finish;
     };

@@ -28,6 +28,8 @@
 #define NGX_QUEUES_PUSH_SWEEP_COUNT     512
 #define NGX_QUEUES_PUSH_SWEEP_INTERVAL  1000
 
+#define NGX_QUEUES_PUSH_FILE_SAMPLES    7
+
 
 /* the connections to the hosts and ports that have the same hash */
 
@@ -570,14 +572,30 @@ ngx_queues_push_pool_is_last(ngx_queues_push_kept_t *kept)
 /*
  * Whether three quarters of the connections or files are in use.  Near its
  * limits, nginx closes other sites' idle connections, or rejects their clients.
- * The kernel assigns the lowest free number, so one descriptor shows the use.
  */
 
 static ngx_uint_t
 ngx_queues_push_pool_is_crowded(void)
 {
-    return ngx_cycle->free_connection_n < ngx_cycle->connection_n / 4
-           || fcntl((int) (ngx_queues_push_pool_files / 4 * 3), F_GETFD) != -1;
+    int  first, fd, used;
+
+    if (ngx_cycle->free_connection_n < ngx_cycle->connection_n / 4) {
+        return 1;
+    }
+
+    /*
+     * The kernel assigns the lowest free number, so the descriptors at that
+     * mark show the use.  A single one can be left over from a peak.
+     */
+
+    first = (int) (ngx_queues_push_pool_files / 4 * 3);
+    used = 0;
+
+    for (fd = first; fd < first + NGX_QUEUES_PUSH_FILE_SAMPLES; fd++) {
+        used += (fcntl(fd, F_GETFD) != -1);
+    }
+
+    return used > NGX_QUEUES_PUSH_FILE_SAMPLES / 2;
 }
 
 

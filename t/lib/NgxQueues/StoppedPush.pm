@@ -16,7 +16,7 @@ use parent 'NgxQueues::Push';
 use List::Util 'min';
 
 use NgxQueues::Clock;
-use NgxQueues::Process 'slurp';
+use NgxQueues::Process qw/gone slurp/;
 use NgxQueues::Wait;
 
 my $SOCKET_ESTABLISHED = '01';
@@ -92,6 +92,17 @@ sub elapse {
     }
 
     return;
+}
+
+# A worker needs its timers to exit.
+
+sub finish {
+    my ($self, %options) = @_;
+
+    $self->server->signal('QUIT');
+    wait_for { $self->server->{timers}->advance(0.02); gone($self->server->pid) };
+
+    return $self->SUPER::finish(%options);
 }
 
 # Takes subscriptions, endpoints or ports. It asks the kernel, because an endpoint
