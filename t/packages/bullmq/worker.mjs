@@ -5,7 +5,7 @@ import { execFile } from "node:child_process"
 import { describe, it } from "node:test"
 import { setTimeout as sleep } from "node:timers/promises"
 import { promisify } from "node:util"
-import { loadCopy, require, times, until } from "../node/helpers.mjs"
+import { loadCopy, require, stopClock, times, until } from "../node/helpers.mjs"
 import { BULLMQ, HOUR, connect, event, fail, gate, logged, proxied, runOne, setUp, warnings } from "./helpers.mjs"
 
 const OUTCOMES = Object.entries({ completed: async () => {}, failed: fail })
@@ -264,3 +264,25 @@ it("progress that is not a percentage has one warning, and reaches the listeners
     assert.deepEqual([seen, warnings(/from 0 to 100/) - earlier], [values, expected])
   }
 })
+
+for (const [name, processor] of OUTCOMES) {
+  it(`a job that is lost instead of ${name} is logged without an error listener`, async (test) => {
+    const { queue, work, stored } = setUp(test)
+    const advance = stopClock(test)
+    const { id } = await queue.add("a")
+    const seen = []
+    let reports = 0
+    const start = () => {
+      const worker = work(() => processor(worker.close(true)), { lockDuration: 1000 })
+      for (const [each] of OUTCOMES) worker.on(each, () => seen.push(each))
+      return worker
+    }
+    const worker = await proxied(start, REPORT, async (request, forward) => {
+      if (reports++ > 0) return forward()
+      await stored.request("POST", "/messages/receive", { waitSeconds: 20 })
+      advance(1)
+    })
+    await until(() => !worker.isRunning())
+    assert.deepEqual([seen, warnings(new RegExp(`${id}.* may run twice: its outcome was not confirmed`))], [[], 1])
+  })
+}
