@@ -8,4 +8,4 @@ use warnings;
 use FindBin;
 
 exec $^X, "$FindBin::Bin/topology",
-    qw/--short sentinel lagging partition forced/ or die "exec: $!\n";
+    qw/--short sentinel emptied lagging partition forced/ or die "exec: $!\n";

@@ -6,6 +6,7 @@ package NgxQueues::RedisSentinel;
 #     sentinels            how many (default: 3)
 #     quorum               (default: a majority)
 #     sentinel_password    the sentinels' own password
+#     guarded              1: start runs queues-await-failover for each server
 #
 #     $redis->primary;                   according to the sentinels
 #     $redis->sentinels;                 NgxQueues::RedisServer objects
@@ -16,6 +17,10 @@ package NgxQueues::RedisSentinel;
 #                                        have lost the primary
 #     $redis->reset_sentinel($sentinel); SENTINEL RESET; waits until it has
 #                                        found replicas again
+#     $redis->guard($node, %env);        runs queues-await-failover for that
+#                                        server: an NgxQueues::AwaitFailover
+#     $redis->start_after($run, $node, @options);
+#                                        starts it when that run has succeeded
 
 use strict;
 use warnings;
@@ -25,6 +30,7 @@ use parent 'NgxQueues::RedisTopology';
 use Digest::SHA 'sha1_hex';
 use List::Util qw/all first/;
 
+use NgxQueues::AwaitFailover;
 use NgxQueues::Process 'spurt';
 use NgxQueues::Wait;
 
@@ -132,11 +138,28 @@ sub start {
     my $primary = $self->primary;
 
     for my $node (grep { !$_->running } $self->nodes) {
-        $node->start($node == $primary ? ()
-                                       : ('--replicaof', endpoint($primary)));
+        my @role = $node == $primary ? () : ('--replicaof', endpoint($primary));
+
+        $self->{guarded} ? $self->start_after($self->guard($node), $node, @role)
+                         : $node->start(@role);
     }
 
     $self->settle;
+}
+
+sub guard {
+    my ($self, $node, %env) = @_;
+
+    return NgxQueues::AwaitFailover->new(
+        [ $node, grep { $_ != $node } $self->nodes ], %env);
+}
+
+sub start_after {
+    my ($self, $run, $node, @options) = @_;
+
+    $run->status == 0 or die "the server may not start:\n", $run->log, "\n";
+
+    return $node->start(@options);
 }
 
 sub fail_over {

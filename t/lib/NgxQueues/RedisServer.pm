@@ -20,6 +20,7 @@ package NgxQueues::RedisServer;
 #     $redis->shutdown;                SIGTERM: writes what it has to
 #     $redis->start;                   after kill or shutdown, on the same data;
 #                                      ('--option', 'value' …) for this once
+#     $redis->lose_disk;               after kill or shutdown: removes its data
 #     $redis->restart;                 shutdown and start
 #     $redis->follow($other);          becomes its replica, or with undef a
 #                                      primary
@@ -35,6 +36,8 @@ package NgxQueues::RedisServer;
 
 use strict;
 use warnings;
+
+use File::Path 'remove_tree';
 
 use NgxQueues::Clock;
 use NgxQueues::Process qw/spawn gone free_port temp_dir slurp spurt/;
@@ -338,6 +341,14 @@ sub shutdown {
     $self->cont;
 
     return NgxQueues::Process::stop($self->{pid}, 'TERM', 20);
+}
+
+sub lose_disk {
+    my ($self) = @_;
+
+    remove_tree(glob "$self->{dir}/{appendonly*,*.rdb}");
+
+    return;
 }
 
 sub restart {

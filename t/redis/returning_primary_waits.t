@@ -1,0 +1,167 @@
+#!/usr/bin/perl
+
+# queues-await-failover when Sentinel cannot fail over, and the manual's ways out.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Docs 'block';
+use NgxQueues::GuardedSentinel;
+use NgxQueues::Wait;
+
+my $FORCE = block('docs/operate/availability.md', qr/sentinel failover/);
+
+# Runs the manual's command on the first sentinel, and returns its reply.
+
+sub force_failover {
+    my ($redis) = @_;
+
+    my ($command) = $FORCE =~ /\Aredis-cli -p 26379 (.*?)\s*(?:#.*)?$/m or die "unexpected command: $FORCE\n";
+
+    return ($redis->running_sentinels)[0]->cli(split ' ', $command);
+}
+
+# Sentinel learns a priority from INFO, which it requests every 10 seconds.
+
+sub forbid_promotion {
+    my ($redis, @replicas) = @_;
+
+    $_->command(qw/CONFIG SET replica-priority 0/) for @replicas;
+
+    for my $sentinel ($redis->sentinels) {
+        wait_for { @replicas == (() = $sentinel->cli(qw/SENTINEL REPLICAS queues/) =~ /^slave-priority\n0$/mg) } 60;
+    }
+
+    return;
+}
+
+sub await_sentinel {
+    my ($redis, $event) = @_;
+
+    return wait_for { grep { $_->log =~ $event } $redis->sentinels } 60;
+}
+
+sub setup {
+    my $redis = NgxQueues::GuardedSentinel->new;
+
+    return $redis, $redis->primary, $redis->replicas_of($redis->primary);
+}
+
+sub restart_replica {
+    my ($redis, $replica, @options) = @_;
+
+    $replica->shutdown;
+
+    return $redis->start_after($redis->guard($replica), $replica, '--replicaof', '127.0.0.1', $redis->primary->port, @options);
+}
+
+subtest 'all three servers restart' => sub {
+    my ($redis, $primary, @replicas) = setup();
+
+    $redis->kill;
+    restart_replica($redis, $_) for @replicas;
+
+    my $run = $redis->guard($primary);
+
+    ok(!$run->waits, 'the primary does not wait');
+    $redis->start_after($run, $primary);
+    $redis->has_every_message;
+};
+
+subtest 'an intact primary, and no replica that can be promoted' => sub {
+    my ($redis, $primary, @replicas) = setup();
+
+    forbid_promotion($redis, @replicas);
+    $primary->kill;
+    $redis->set_down_after(2000);
+    await_sentinel($redis, qr/failover-abort-no-good-slave/);
+
+    my $run = $redis->guard($primary, AWAIT_SECONDS => 3);
+
+    $redis->start_after($run, $primary);
+    like($run->log, qr/no failover within 3 seconds/, 'it starts after the limit');
+    $redis->has_every_message;
+};
+
+subtest 'an empty primary, and no quorum' => sub {
+    my ($redis, $primary) = setup();
+
+    $_->kill for $primary, ($redis->sentinels)[ 1, 2 ];
+    $primary->lose_disk;
+
+    my $run = $redis->guard($primary, AWAIT_SECONDS => 1);
+
+    $redis->set_down_after(2000);
+    await_sentinel($redis, qr/\+sdown master/);
+    $redis->set_down_after($redis->{down_after});
+    ok($run->waits, 'it outlasts the limit');
+
+    like(force_failover($redis), qr/\AOK/, 'SENTINEL FAILOVER needs no quorum');
+    $redis->start_after($run, $primary);
+    $_->start for ($redis->sentinels)[ 1, 2 ];
+    $redis->has_every_message;
+};
+
+subtest 'an empty primary, and replicas that have restarted too' => sub {
+    my ($redis, $primary, @replicas) = setup();
+
+    $redis->kill;
+    $primary->lose_disk;
+    restart_replica($redis, $_) for @replicas;
+
+    my $run = $redis->guard($primary, AWAIT_SECONDS => 1);
+
+    ok($run->waits, 'it waits');
+    is($redis->fail_over_during($run), 0, 'until Sentinel has promoted one');
+    $redis->start_after($run, $primary);
+    $redis->has_every_message;
+};
+
+# The replica restarts without its priority of 0, and with no record of its link.
+
+sub follow_way_out {
+    my ($redis, $run, $primary, $replica) = @_;
+
+    await_sentinel($redis, qr/failover-abort-no-good-slave/);
+    ok($run->waits, 'it outlasts the limit');
+    like(force_failover($redis), qr/\ANOGOODSLAVE/, 'SENTINEL FAILOVER fails');
+
+    restart_replica($redis, $replica);
+    $redis->fail_over_during($run);
+    ok($replica->is_primary, 'the restarted replica is promoted');
+    $redis->start_after($run, $primary);
+
+    return $redis->has_every_message;
+}
+
+subtest 'an empty primary, and replicas with priority 0' => sub {
+    my ($redis, $primary, @replicas) = setup();
+
+    forbid_promotion($redis, @replicas);
+    $primary->kill;
+    $primary->lose_disk;
+    $redis->set_down_after(2000);
+
+    follow_way_out($redis, $redis->guard($primary, AWAIT_SECONDS => 1), $primary, $replicas[0]);
+};
+
+# Sentinel rejects a link that broke ten times down-after-milliseconds before it noticed.
+
+subtest 'an empty primary, and sentinels that return late' => sub {
+    my ($redis, $primary, @replicas) = setup();
+
+    $redis->set_down_after(2000);
+    $_->kill for $redis->sentinels, $primary;
+    $primary->lose_disk;
+
+    my $run = $redis->guard($primary, AWAIT_SECONDS => 1);
+
+    wait_for { $_->cli(qw/INFO replication/) =~ /master_link_down_since_seconds:(\d+)/ && $1 > 22 } 60 for @replicas;
+    $_->start for $redis->sentinels;
+
+    follow_way_out($redis, $run, $primary, $replicas[0]);
+};
+
+done_testing;
