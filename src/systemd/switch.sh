@@ -138,21 +138,25 @@ require_data_dir_in_use() {
                "make \"dir\" in $redis_conf agree, or stop it."
 }
 
-# The last reply to INFO must show that Redis has read every key of the snapshot.
+# From the last reply to INFO
 
-verify_switch() {
+count_loaded_keys() {
     local loaded expired
 
     loaded=$(redis_number rdb_last_load_keys_loaded)
     expired=$(redis_number rdb_last_load_keys_expired)
 
-    [ $((10#${loaded:-0} + 10#${expired:-0})) != "$snapshot_keys" ] || return 0
+    echo $((10#${loaded:-0} + 10#${expired:-0}))
+}
+
+verify_switch() {
+    [ "$(count_loaded_keys)" != "$snapshot_keys" ] || return 0
 
     # Otherwise a repeat would finish this restore.
     forget_switch
 
     changes='The restore has failed, and Redis runs without the snapshot. A repeat replaces its data again.'
-    die "$redis_unit has loaded ${loaded:-no} keys instead of the snapshot's $snapshot_keys; see its log."
+    die "$redis_unit has loaded $(count_loaded_keys) keys instead of the snapshot's $snapshot_keys; see its log."
 }
 
 forget_switch() {

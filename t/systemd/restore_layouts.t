@@ -95,6 +95,12 @@ END
     isnt($host->run($restore), 0, 'a Redis that starts without the snapshot is a failure');
     like($host->out, qr/\A(?!.*Restored).*has loaded 0 keys instead of the snapshot's [1-9]/s, 'with the cause');
     isnt($host->run($restore), 0, 'so is its repeat');
+
+    # What a kill before the check leaves
+
+    $host->sh('REDISCLI_AUTH=sesame redis-cli save; cksum <' . (split ' ', $restore)[-1] . ' >/var/lib/redis/other/restore.unfinished');
+    isnt($host->run($restore), 0, 'and a repeat that skips the switch');
+    like($host->out, qr/\A(?!.*This replaces).*has loaded 0 keys/s, 'with the same cause');
 };
 
 subtest 'an installation of 0.9.0, and its replacement' => sub {
