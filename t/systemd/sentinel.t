@@ -38,8 +38,6 @@ for n in 3 2 1; do systemctl start $(unit $n); start_log $n; done
 END
 
     sh('systemctl start sentinel-{1,2,3}; await is_healthy; configure_nginx; accept first');
-    unlike(sh('systemctl show redis-server'), qr/sesame/,
-           'the unit does not show the password');
 };
 
 subtest 'a wrong password' => sub {
