@@ -122,6 +122,10 @@ ngx_queues_push_pool_init(ngx_cycle_t *cycle)
 {
     ngx_uint_t  i, max;
 
+    /* nginx's debug log prints the descriptor of a timer's data */
+
+    static ngx_connection_t  no_socket = { .fd = (ngx_socket_t) -1 };
+
     ngx_queue_init(&ngx_queues_push_pool);
 
     for (i = 0; i < NGX_QUEUES_PUSH_BUCKETS; i++) {
@@ -139,7 +143,7 @@ ngx_queues_push_pool_init(ngx_cycle_t *cycle)
                                        ngx_max(max, 1));
 
     ngx_queues_net_event_init(&ngx_queues_push_pool_sweep,
-                              ngx_queues_push_pool_sweep_handler, NULL,
+                              ngx_queues_push_pool_sweep_handler, &no_socket,
                               cycle->log);
 
     ngx_queues_push_pool_quiet = *cycle->log;
