@@ -129,10 +129,30 @@ subtest 'starts that do not wait' => sub {
     $replica->lose_disk;
     starts_immediately('a replica, even an empty one', [ $replica, $primary, $other ]);
 
-    my $run = run([ 'localhost:' . $primary->port, $other ]);
+    my $run = run([ $replica, $other ]);
 
     like($run->status . $run->log, qr/\A0.*follows ${\ $primary->tcp_address}, which is not an argument/,
-         'another name for this server gets a warning');
+         'a missing primary gets a warning');
+    rejects(qr/${\ $primary->tcp_address} is already running/, 'the arguments of another server', [ $primary, $replica, $other ]);
+};
+
+subtest 'an empty server while there is no primary' => sub {
+    my ($primary, $empty, $kept) = lose_primary();
+    my $address = $kept->tcp_address;
+
+    $empty->kill;
+    starts_immediately('a replica with an AOF does not wait', [ $empty, $primary, $kept ]);
+    ok(run([ 'localhost:' . $primary->port, $kept ], REDIS_DIR => temp_dir())->waits(qr/ of $address$/m),
+       'an empty primary waits even under a wrong name');
+
+    $empty->lose_disk;
+    $kept->restart;
+
+    my $run = run([ $empty, $primary, $kept ]);
+
+    ok($run->waits(qr/without a limit.* of $address$/m), 'an empty replica waits, or Sentinel could promote it');
+    $primary->start;
+    is($run->status, 0, 'until the primary returns');
 };
 
 subtest 'a primary with an AOF' => sub {

@@ -119,6 +119,22 @@ subtest 'an empty primary, and replicas that have restarted too' => sub {
     $redis->has_every_message;
 };
 
+subtest 'an empty replica, after all three servers have stopped' => sub {
+    my ($redis, $primary, $kept, $empty) = setup();
+
+    $redis->kill;
+    $empty->lose_disk;
+    restart_replica($redis, $kept);
+
+    my $run = $redis->guard($empty, AWAIT_SECONDS => 1);
+
+    ok($run->waits, 'it waits');
+    is($redis->fail_over_during($run), 0, 'until Sentinel has promoted the other');
+    $redis->start_after($run, $empty, '--replicaof', '127.0.0.1', $kept->port);
+    $redis->start_after($redis->guard($primary), $primary, '--replicaof', '127.0.0.1', $kept->port);
+    $redis->has_every_message;
+};
+
 # The replica restarts without its priority of 0, and with no record of its link.
 
 sub follow_way_out {
