@@ -93,11 +93,11 @@ is_deeply(figure_rows($summary), [
       readme_ratio(max @node) . ', with one sequential sender' ],
     [ 'Python package ÷ Celery', readme_ratio(min @python), readme_ratio(max @python) ],
     [ 'Signed push ÷ Svix or WebhookX', readme_ratio(min @webhooks) . ', for a backlog',
-      readme_ratio(max @webhooks) . ', with 1,000 endpoints' ],
+      readme_ratio(max @webhooks) . ', with 1,000 new connections' ],
 ], "the README's tables");
 
 is_deeply([ (map { column($node_cpu, $_, 1) } qr/batchSize/, qr/sequential/),
-            map { webhook_shares($_) } qr/backlog/, qr/The same again/ ],
+            map { webhook_shares($_) } qr/backlog/, qr/One event each/ ],
           [ min(@node), max(@node), min(@webhooks), max(@webhooks) ], 'they name the best and worst loads');
 
 is_deeply([ $summary =~ /one sender reaches (\S+),/ ],
@@ -112,9 +112,9 @@ is_deeply([ $page =~ /accept (\S+) .* or (\S+) in batches/ ],
 is_deeply([ $page =~ /they take (\S+) times/g ],
           [ map { rounded($_) } column($results, qr/^All CPU, minimal client/, 1) ], 'jobs without a package');
 
-my @shares = map { 100 * $_ } webhook_shares(qr/at a time|backlog|that hang/);
+my @shares = map { 100 * $_ } @webhooks;
 
-is_deeply([ $page =~ /signed push takes (\d+)% to (\d+)%/ ], [ map { rounded($_) } min(@shares), max(@shares) ],
+is_deeply([ $page =~ /Signed push takes (\d+)% to (\d+)%/ ], [ map { rounded($_) } min(@shares), max(@shares) ],
           'beside webhook servers');
 
 # The lowest and highest ratio of each column, with losses in bold
