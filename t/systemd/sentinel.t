@@ -17,7 +17,7 @@ my $host = NgxQueues::SystemdHost->new;
 sub manual { return block('docs/operate/availability.md', $_[0]) =~ s/\b10\.0\.0\./127.0.0./gr }
 sub sh { return $host->line(". ./sentinel.sh\n$_[0]") }
 
-if (my $server = $ENV{REDIS_SERVER}) {
+if (my ($server) = grep { m{/} } $ENV{REDIS_SERVER} // ()) {
     $host->copy('-L', $server, $server =~ s/server\z/cli/r);
     sh('install_other_server ' . basename($server) =~ s/-server\z//r);
 }

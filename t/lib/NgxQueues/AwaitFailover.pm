@@ -26,7 +26,7 @@ sub new {
 
     # Another server's own client reports errors in its own words.
 
-    $env{PATH} //= dirname($ENV{REDIS_SERVER}) . ":$ENV{PATH}" if $ENV{REDIS_SERVER};
+    $env{PATH} //= dirname($ENV{REDIS_SERVER}) . ":$ENV{PATH}" if ($ENV{REDIS_SERVER} // '') =~ m{/};
     $env{REDIS_DIR} //= $servers->[0]->dir if ref $servers->[0];
 
     my $pid = spawn({ out => $log, env => \%env },
