@@ -9,14 +9,11 @@
  * begins with a probation: see ngx_queues_push_peer_may_resend().
  */
 
-#include "ngx_queues_push_client.h"
+#include "ngx_queues_push_pool.h"
 
 
 #define NGX_QUEUES_PUSH_KEPT_MAX        4096
 #define NGX_QUEUES_PUSH_BUCKETS         1024
-
-/* ms; otherwise an expired certificate could go unnoticed for good */
-#define NGX_QUEUES_PUSH_LIFETIME        3600000
 
 /* ms, but at most a quarter of the attempt's timeout */
 #define NGX_QUEUES_PUSH_PROBATION       2000
@@ -24,44 +21,9 @@
 /* TCP_USER_TIMEOUT would end a larger upload whose reader pauses */
 #define NGX_QUEUES_PUSH_PROBATION_BODY  32768
 
-/* a crowded worker closes so many old connections per interval, in ms */
-#define NGX_QUEUES_PUSH_SWEEP_COUNT     512
-#define NGX_QUEUES_PUSH_SWEEP_INTERVAL  1000
-
-#define NGX_QUEUES_PUSH_FILE_SAMPLES    7
-
-
-/* the connections to the hosts and ports that have the same hash */
-
-typedef struct {
-    ngx_queue_t                idle;         /* the newest one is first */
-    ngx_queue_t                busy;         /* attempts, also connecting */
-} ngx_queues_push_bucket_t;
-
-
-/* in the connection's pool, also while an attempt uses it */
-
-struct ngx_queues_push_kept_s {
-    ngx_queue_t                queue;
-    ngx_queue_t                bucket_link;
-    ngx_queues_push_bucket_t  *bucket;
-    ngx_connection_t          *connection;
-    ngx_str_t                  host;
-    ngx_uint_t                 port;
-    ngx_sockaddr_t             sockaddr;
-    socklen_t                  socklen;
-    ngx_msec_t                 opened;
-    ngx_msec_t                 idle_since;
-    ngx_msec_t                 idle_limit;
-    unsigned                   probation;    /* its TCP_USER_TIMEOUT */
-};
-
 
 static ngx_queues_push_bucket_t *ngx_queues_push_pool_bucket(
     ngx_queues_push_attempt_t *a);
-static ngx_uint_t ngx_queues_push_pool_is_for(ngx_queues_push_kept_t *kept,
-    ngx_str_t *host, ngx_uint_t port);
-static ngx_uint_t ngx_queues_push_pool_is_old(ngx_queues_push_kept_t *kept);
 static ngx_int_t ngx_queues_push_pool_set_probation(
     ngx_queues_push_kept_t *kept, ngx_queues_push_attempt_t *a);
 static ngx_int_t ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a);
@@ -71,22 +33,14 @@ static ngx_queues_push_kept_t *ngx_queues_push_pool_create(
 static ngx_uint_t ngx_queues_push_pool_silent(ngx_connection_t *c);
 static void ngx_queues_push_pool_handler(ngx_event_t *ev);
 static void ngx_queues_push_pool_dummy_handler(ngx_event_t *ev);
-static void ngx_queues_push_pool_expire(ngx_queues_push_kept_t *kept);
-static ngx_uint_t ngx_queues_push_pool_is_last(ngx_queues_push_kept_t *kept);
-static ngx_uint_t ngx_queues_push_pool_is_crowded(void);
-static void ngx_queues_push_pool_sweep_handler(ngx_event_t *ev);
-static ngx_queues_push_kept_t *ngx_queues_push_pool_oldest(void);
 static void ngx_queues_push_pool_remove(ngx_queues_push_kept_t *kept);
-static void ngx_queues_push_pool_close(ngx_queues_push_kept_t *kept);
 
 
 /* the newest one is first */
 static ngx_queue_t  ngx_queues_push_pool;
 static ngx_uint_t   ngx_queues_push_pool_n;
 static ngx_uint_t   ngx_queues_push_pool_max;
-static ngx_uint_t   ngx_queues_push_pool_files;
 static ngx_uint_t   ngx_queues_push_pool_drained;
-static ngx_event_t  ngx_queues_push_pool_sweep;
 static ngx_log_t    ngx_queues_push_pool_quiet;
 
 static ngx_queues_push_bucket_t
@@ -120,11 +74,7 @@ ngx_queues_push_max_connections(ngx_cycle_t *cycle)
 void
 ngx_queues_push_pool_init(ngx_cycle_t *cycle)
 {
-    ngx_uint_t  i, max;
-
-    /* nginx's debug log prints the descriptor of a timer's data */
-
-    static ngx_connection_t  no_socket = { .fd = (ngx_socket_t) -1 };
+    ngx_uint_t  i, files, max;
 
     ngx_queue_init(&ngx_queues_push_pool);
 
@@ -133,18 +83,16 @@ ngx_queues_push_pool_init(ngx_cycle_t *cycle)
         ngx_queue_init(&ngx_queues_push_pool_buckets[i].busy);
     }
 
-    ngx_queues_push_pool_files = ngx_queues_push_max_files();
+    files = ngx_queues_push_max_files();
 
     /* nginx reclaims idle connections only for lack of slots, not of files */
 
-    max = ngx_min(cycle->connection_n / 4, ngx_queues_push_pool_files / 8);
+    max = ngx_min(cycle->connection_n / 4, files / 8);
 
     ngx_queues_push_pool_max = ngx_min(NGX_QUEUES_PUSH_KEPT_MAX,
                                        ngx_max(max, 1));
 
-    ngx_queues_net_event_init(&ngx_queues_push_pool_sweep,
-                              ngx_queues_push_pool_sweep_handler, &no_socket,
-                              cycle->log);
+    ngx_queues_push_idle_init(cycle, files);
 
     ngx_queues_push_pool_quiet = *cycle->log;
     ngx_queues_push_attempt_quiet(&ngx_queues_push_pool_quiet);
@@ -208,7 +156,7 @@ ngx_queues_push_pool_bucket(ngx_queues_push_attempt_t *a)
 }
 
 
-static ngx_uint_t
+ngx_uint_t
 ngx_queues_push_pool_is_for(ngx_queues_push_kept_t *kept, ngx_str_t *host,
     ngx_uint_t port)
 {
@@ -218,7 +166,7 @@ ngx_queues_push_pool_is_for(ngx_queues_push_kept_t *kept, ngx_str_t *host,
 }
 
 
-static ngx_uint_t
+ngx_uint_t
 ngx_queues_push_pool_is_old(ngx_queues_push_kept_t *kept)
 {
     return kept->idle_limit > NGX_QUEUES_PUSH_IDLE
@@ -480,7 +428,7 @@ ngx_queues_push_pool_handler(ngx_event_t *ev)
 
     if (!c->close && ev->timedout) {
         ev->timedout = 0;
-        ngx_queues_push_pool_expire(c->data);
+        ngx_queues_push_idle_expire(c->data);
         return;
     }
 
@@ -503,132 +451,13 @@ ngx_queues_push_pool_dummy_handler(ngx_event_t *ev)
 }
 
 
-/* Runs when the connection becomes old, and again at its idle limit. */
-
-static void
-ngx_queues_push_pool_expire(ngx_queues_push_kept_t *kept)
-{
-    ngx_msec_t  idle;
-
-    idle = ngx_current_msec - kept->idle_since;
-
-    if (idle >= kept->idle_limit
-        || ngx_current_msec - kept->opened >= NGX_QUEUES_PUSH_LIFETIME
-        || !ngx_queues_push_pool_is_last(kept)
-        || ngx_queues_push_pool_is_crowded())
-    {
-        ngx_queues_push_pool_close(kept);
-        return;
-    }
-
-    ngx_add_timer(kept->connection->read, kept->idle_limit - idle);
-
-    if (!ngx_queues_push_pool_sweep.timer_set) {
-        ngx_add_timer(&ngx_queues_push_pool_sweep,
-                      NGX_QUEUES_PUSH_SWEEP_INTERVAL);
-    }
-}
-
-
-/* A server with few slots needs them back, and a burst must not fill the pool. */
-
-static ngx_uint_t
-ngx_queues_push_pool_is_last(ngx_queues_push_kept_t *kept)
-{
-    ngx_queue_t                *list, *q;
-    ngx_queues_push_kept_t     *other;
-    ngx_queues_push_attempt_t  *a;
-
-    list = &kept->bucket->idle;
-
-    for (q = ngx_queue_head(list);
-         q != ngx_queue_sentinel(list);
-         q = ngx_queue_next(q))
-    {
-        other = ngx_queue_data(q, ngx_queues_push_kept_t, bucket_link);
-
-        if (other != kept
-            && ngx_queues_push_pool_is_for(kept, &other->host, other->port))
-        {
-            return 0;
-        }
-    }
-
-    list = &kept->bucket->busy;
-
-    for (q = ngx_queue_head(list);
-         q != ngx_queue_sentinel(list);
-         q = ngx_queue_next(q))
-    {
-        a = ngx_queue_data(q, ngx_queues_push_attempt_t, busy_link);
-
-        if (ngx_queues_push_pool_is_for(kept, &a->host,
-                                        a->request.endpoint->port))
-        {
-            return 0;
-        }
-    }
-
-    return 1;
-}
-
-
-/*
- * Whether three quarters of the connections or files are in use.  Near its
- * limits, nginx closes other sites' idle connections, or rejects their clients.
- */
-
-static ngx_uint_t
-ngx_queues_push_pool_is_crowded(void)
-{
-    int  first, fd, used;
-
-    if (ngx_cycle->free_connection_n < ngx_cycle->connection_n / 4) {
-        return 1;
-    }
-
-    /*
-     * The kernel assigns the lowest free number, so the descriptors at that
-     * mark show the use.  A single one can be left over from a peak.
-     */
-
-    first = (int) (ngx_queues_push_pool_files / 4 * 3);
-    used = 0;
-
-    for (fd = first; fd < first + NGX_QUEUES_PUSH_FILE_SAMPLES; fd++) {
-        used += (fcntl(fd, F_GETFD) != -1);
-    }
-
-    return used > NGX_QUEUES_PUSH_FILE_SAMPLES / 2;
-}
-
-
-/* Old connections also give way to a site that becomes busy later. */
-
-static void
-ngx_queues_push_pool_sweep_handler(ngx_event_t *ev)
-{
-    ngx_uint_t               n;
-    ngx_queues_push_kept_t  *kept;
-
-    n = ngx_queues_push_pool_is_crowded() ? NGX_QUEUES_PUSH_SWEEP_COUNT : 0;
-
-    while (ngx_queues_push_pool_n) {
-        kept = ngx_queues_push_pool_oldest();
-
-        if (n-- == 0 || !ngx_queues_push_pool_is_old(kept)) {
-            ngx_add_timer(ev, NGX_QUEUES_PUSH_SWEEP_INTERVAL);
-            return;
-        }
-
-        ngx_queues_push_pool_close(kept);
-    }
-}
-
-
-static ngx_queues_push_kept_t *
+ngx_queues_push_kept_t *
 ngx_queues_push_pool_oldest(void)
 {
+    if (ngx_queues_push_pool_n == 0) {
+        return NULL;
+    }
+
     return ngx_queue_data(ngx_queue_last(&ngx_queues_push_pool),
                           ngx_queues_push_kept_t, queue);
 }
@@ -643,7 +472,7 @@ ngx_queues_push_pool_remove(ngx_queues_push_kept_t *kept)
 }
 
 
-static void
+void
 ngx_queues_push_pool_close(ngx_queues_push_kept_t *kept)
 {
     ngx_queues_push_pool_remove(kept);
