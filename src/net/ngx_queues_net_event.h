@@ -10,14 +10,18 @@
 #include <ngx_event.h>
 
 
-/* The event's timer does not keep a worker from exiting. */
+/* The event's timer does not keep a worker from exiting.  data may be NULL. */
 
 static ngx_inline void
 ngx_queues_net_event_init(ngx_event_t *ev, ngx_event_handler_pt handler,
     void *data, ngx_log_t *log)
 {
+    /* nginx's debug log prints the descriptor of a timer's data */
+
+    static ngx_connection_t  no_socket = { .fd = (ngx_socket_t) -1 };
+
     ev->handler = handler;
-    ev->data = data;
+    ev->data = data ? data : &no_socket;
     ev->log = log;
     ev->cancelable = 1;
 }

@@ -193,14 +193,7 @@ ngx_queues_push_drain_handler(ngx_event_t *ev)
 void
 ngx_queues_push_event(ngx_event_t *ev, ngx_event_handler_pt handler, void *data)
 {
-    /* nginx prints the descriptor of what an event is of */
-
-    static ngx_connection_t  dumb = { .fd = (ngx_socket_t) -1 };
-
-    ev->handler = handler;
-    ev->data = data ? data : &dumb;
-    ev->log = ngx_cycle->log;
-    ev->cancelable = 1;
+    ngx_queues_net_event_init(ev, handler, data, ngx_cycle->log);
 }
 
 

@@ -26,14 +26,10 @@ static ngx_event_t  ngx_queues_push_idle_sweep;
 void
 ngx_queues_push_idle_init(ngx_cycle_t *cycle, ngx_uint_t files)
 {
-    /* nginx's debug log prints the descriptor of a timer's data */
-
-    static ngx_connection_t  no_socket = { .fd = (ngx_socket_t) -1 };
-
     ngx_queues_push_idle_files = files;
 
     ngx_queues_net_event_init(&ngx_queues_push_idle_sweep,
-                              ngx_queues_push_idle_sweep_handler, &no_socket,
+                              ngx_queues_push_idle_sweep_handler, NULL,
                               cycle->log);
 }
 
