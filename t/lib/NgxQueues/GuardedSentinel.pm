@@ -26,7 +26,7 @@ sub new {
     $self->{queue} = NgxQueues::Queue->new($self->{node});
     $self->{queue}->send($_) for @{ $self->{accepted} = [ map { "job $_" } 1 .. 20 ] };
 
-    # A replica writes its AOF anew after its first sync.
+    # A replica rewrites its AOF after its first sync.
 
     wait_for { all { $_->cli(qw/INFO persistence/) !~ /aof_rewrite_(?:in_progress|scheduled):1/ } $self->nodes };
 
