@@ -356,6 +356,12 @@ ngx_queues_redis_link_lost(ngx_queues_redis_link_t *l, ngx_err_t err,
 
     if (was == NGX_QUEUES_REDIS_LINK_READY) {
         ngx_queues_stat_gauge(l->role->gauge, -1);
+
+        /* a timeout comes long after the start of its outage */
+
+        if (err != NGX_ETIMEDOUT) {
+            l->broken = ngx_current_msec;
+        }
     }
 
     l->state = NGX_QUEUES_REDIS_LINK_IDLE;

@@ -163,6 +163,8 @@ struct ngx_queues_redis_link_s {
 
     ngx_msec_t                        delay;        /* of the next retry */
     ngx_msec_t                        since;        /* when READY began */
+    ngx_msec_t                        broken;       /* when it ended, unless by
+                                                       a timeout; 0: never */
     ngx_msec_t                        received;     /* when anything came */
     ngx_uint_t                        silence;      /* shard checks since */
     ngx_msec_t                        upload_timeout;

@@ -88,6 +88,12 @@ ngx_queues_redis_map_assign(ngx_uint_t first, ngx_uint_t last,
             continue;
         }
 
+        /* an outage lasts until the new primary works */
+
+        if (shard->nslots == 1) {
+            shard->commands.link->broken = previous->commands.link->broken;
+        }
+
         if (--previous->nslots == 0) {
             ngx_log_error(NGX_LOG_NOTICE, ngx_cycle->log, 0,
                           "Redis primary %V is replaced by %V",

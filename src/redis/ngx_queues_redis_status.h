@@ -21,6 +21,12 @@ ngx_uint_t ngx_queues_redis_sharded(void);
 /* Whether another primary is expected to take over if the current one fails. */
 ngx_uint_t ngx_queues_redis_fails_over(void);
 
+/*
+ * Whether a working connection to the key's shard broke within the last "ms".
+ * Failed attempts to connect do not count, and neither does a timeout.
+ */
+ngx_uint_t ngx_queues_redis_broke_within(ngx_str_t *key, ngx_msec_t ms);
+
 /* In a cluster, whether a call with the key is known to fail or to be held. */
 ngx_uint_t ngx_queues_redis_blocked(ngx_str_t *key);
 

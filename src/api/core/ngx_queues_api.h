@@ -205,6 +205,9 @@ typedef struct {
     /* responds to a failed store call; NULL: ngx_queues_api_store_error() */
     ngx_queues_api_reply_pt       store_error;
 
+    /* prepares the 503 of ngx_queues_api_outage(); may be NULL */
+    ngx_int_t                   (*outage)(ngx_queues_api_t *api);
+
     /* headers of an error of nginx itself; may be NULL */
     ngx_int_t                   (*headers)(ngx_http_request_t *r);
 
@@ -433,6 +436,9 @@ ngx_int_t ngx_queues_api_retry_after(ngx_http_request_t *r, ngx_uint_t seconds);
 /* Answers the outcome of a store operation that was not OK. */
 void ngx_queues_api_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
+
+/* Responds that Redis is temporarily unavailable. */
+void ngx_queues_api_outage(ngx_queues_api_t *api);
 
 /*
  * Answers that there is no such queue as api->queue; name is the field that

@@ -177,6 +177,11 @@ ngx_queues_api_store_error(ngx_queues_api_t *api,
         ngx_log_error(NGX_LOG_ERR, api->op->request->connection->log, 0,
                       "Redis request failed: %s", result->reason);
 
+        if (result->transient && !result->full) {
+            ngx_queues_api_outage(api);
+            return;
+        }
+
         ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
                              "Redis is %s. Retry the request.",
                              result->full ? "full: it has reached maxmemory"
@@ -187,6 +192,19 @@ ngx_queues_api_store_error(ngx_queues_api_t *api,
         ngx_queues_api_error(api, NGX_QUEUES_API_INTERNAL, NULL,
                              "Internal error: unexpected result from Redis.");
     }
+}
+
+
+void
+ngx_queues_api_outage(ngx_queues_api_t *api)
+{
+    if (api->surface->outage && api->surface->outage(api) != NGX_OK) {
+        ngx_queues_api_no_memory(api);
+        return;
+    }
+
+    ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
+                         "Redis is unavailable. Retry the request.");
 }
 
 

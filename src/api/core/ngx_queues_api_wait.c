@@ -517,6 +517,5 @@ ngx_queues_api_wait_end(ngx_queues_http_op_t *op)
         return;
     }
 
-    ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
-                         "Redis is unavailable. Retry the request.");
+    ngx_queues_api_outage(api);
 }

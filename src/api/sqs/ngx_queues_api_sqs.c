@@ -123,6 +123,7 @@ static const ngx_queues_api_surface_t  ngx_queues_api_sqs_surface = {
     .codes = ngx_queues_sqs_codes,
     .dispatch = ngx_queues_sqs_dispatch,
     .error = ngx_queues_sqs_error,
+    .outage = ngx_queues_sqs_outage,
     .headers = ngx_queues_sqs_error_headers,
     .store_error = ngx_queues_sqs_store_error
 };

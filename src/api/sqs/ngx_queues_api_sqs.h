@@ -126,6 +126,7 @@ ngx_int_t ngx_queues_sqs_fail(ngx_queues_sqs_t *sqs, ngx_uint_t error,
 void ngx_queues_sqs_error(ngx_queues_json_t *out,
     ngx_queues_api_t *api, ngx_queues_api_told_t *told);
 ngx_int_t ngx_queues_sqs_error_headers(ngx_http_request_t *r);
+ngx_int_t ngx_queues_sqs_outage(ngx_queues_api_t *api);
 void ngx_queues_sqs_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 

@@ -1,0 +1,274 @@
+#!/usr/bin/perl
+
+# For the first 10 seconds of an outage, a 503 asks AWS's SDKs to wait. nginx's
+# timers stand still here. t/interop/sqs_outage.t runs the SDKs themselves.
+
+use strict;
+use warnings;
+
+use JSON::PP 'decode_json';
+use List::Util qw/pairmap uniq/;
+use Test::More;
+
+use NgxQueues::Clock;
+use NgxQueues::Process 'gone';
+use NgxQueues::RedisCluster;
+use NgxQueues::RedisSentinel;
+use NgxQueues::RedisServer;
+use NgxQueues::Server;
+use NgxQueues::Wait;
+
+# The status, Retry-After and x-amz-retry-after
+
+my $WAITS = '503 5 5000';
+my $FAILS = '503 1 none';
+my $WORKS = '200 none none';
+
+my @SEND = (SendMessage => QueueUrl => 'jobs', MessageBody => 'x');
+
+my ($server, $clock, $client);
+
+sub tick_until {
+    my ($step, $condition) = @_;
+
+    return wait_for { $condition->() || $clock->advance($step) && 0 } 60;
+}
+
+sub response {
+    my ($pending) = @_;
+
+    # A rejection needs the next millisecond.
+
+    tick_until(0.001, sub { $client->wait_any([$pending], 0.05) });
+
+    my $response = $pending->result;
+
+    return join ' ', $response->{status},
+        map { $response->{headers}{$_} // 'none' } qw/retry-after x-amz-retry-after/;
+}
+
+sub start_json {
+    my ($path, $action, %params) = @_;
+
+    return $client->start(POST => $path, \%params, headers => { 'X-Amz-Target' => "AmazonSQS.$action" });
+}
+
+sub json { return response(start_json('/', @_)) }
+
+sub query {
+    my ($action, %params) = @_;
+
+    return response($client->start(GET => '/?' . join '&', pairmap { "$a=$b" } Action => $action, %params));
+}
+
+sub until_it_works {
+    my ($path) = @_;
+
+    return tick_until(0.1, sub { response(start_json($path // '/', CreateQueue => QueueName => 'jobs')) eq $WORKS });
+}
+
+sub start_server {
+    my ($redis, %options) = @_;
+
+    $clock = NgxQueues::Clock->new(stopped_at => 1000, monotonic => 1);
+    $server = NgxQueues::Server->new(
+        redis => $redis, timers => $clock, wait_for_redis => 0, server => 'queues_auth off;',
+        locations => <<'END' . (delete $options{locations} // ''), %options);
+location / { queues_sqs_api o/p; }
+location /limited/ { queues_sqs_api o/p; queues_rate_limit queue=1/m; }
+location /closed/ { queues_sqs_api o/p; return 503; }
+location /v1/ { queues_api; }
+location /metrics { queues_metrics; }
+END
+    $client = $server->client(key => undef);
+
+    return until_it_works();
+}
+
+# A worker needs its timers to exit.
+
+sub finish {
+    $server->signal('QUIT');
+    tick_until(0.1, sub { gone($server->pid) });
+
+    return $server->finish;
+}
+
+sub logged {
+    my ($pattern, $action) = @_;
+
+    my $offset = length $server->error_log;
+
+    $action->();
+
+    return wait_for { substr($server->error_log, $offset) =~ $pattern };
+}
+
+# Returns a function that sets the clock to that many seconds after the loss.
+
+sub lose {
+    my ($connection, $action) = @_;
+
+    logged(qr/connection for $connection lost/, $action);
+
+    my $start = $clock->now;
+
+    return sub { $clock->advance($start + $_[0] - $clock->now) };
+}
+
+sub stop_redis {
+    my ($node) = @_;
+
+    return lose(commands => sub { $node->shutdown });
+}
+
+sub reject_writes {
+    my ($node) = @_;
+
+    return $node->command(qw/CONFIG SET min-replicas-to-write 9/);
+}
+
+subtest 'one server' => sub {
+    my $redis = NgxQueues::RedisServer->new(aof => 1);
+
+    start_server($redis);
+    json(@SEND);
+
+    my @queue = (QueueUrl => 'jobs');
+    my $received = start_json('/', ReceiveMessage => @queue, VisibilityTimeout => 3600);
+
+    response($received);
+
+    my @receipt = (@queue, ReceiptHandle => decode_json($received->result->{body})->{Messages}[0]{ReceiptHandle});
+    my @requests = (
+        \@SEND, [ReceiveMessage => @queue], [ReceiveMessage => @queue, WaitTimeSeconds => 20],
+        [DeleteMessage => @receipt], [ChangeMessageVisibility => @receipt, VisibilityTimeout => 5],
+        [GetQueueUrl => QueueName => 'jobs'], [GetQueueAttributes => @queue], [PurgeQueue => @queue],
+        [CreateQueue => QueueName => 'other'], ['ListQueues'], [@SEND, QueueUrl => 'never-used'],
+    );
+    my @batches = (
+        [SendMessageBatch => @queue, Entries => [{ Id => 'a', MessageBody => 'x' }]],
+        [DeleteMessageBatch => @queue, Entries => [{ Id => 'a', @receipt[2, 3] }]],
+    );
+    my $all = sub { join ', ', uniq map({ json(@$_) } @requests, @batches), map { query(@$_) } @requests };
+
+    my $poll = start_json('/', ReceiveMessage => @queue, WaitTimeSeconds => 3);
+
+    tick_until(0.001, sub { $client->get('/metrics')->{body} =~ /^queues_parked_requests 1$/m });
+
+    my $at = stop_redis($redis);
+
+    is($all->(), $WAITS, 'every action waits, in both protocols');
+    is(response($client->start(GET => '/v1/organizations/o/projects/p/queues')), $FAILS, 'the Queues API does not');
+    is(response(start_json('/closed/', @SEND)), $FAILS, 'nor does a 503 of nginx itself');
+    response(start_json('/limited/', @SEND));
+    like(response(start_json('/limited/', @SEND)), qr/^403 \d+ none$/, 'nor a rate limit');
+
+    $at->(4);
+    is(response($poll), $WAITS, 'a long poll that ends during the outage waits');
+
+    $at->(9.5);
+    is(json(@SEND), $WAITS, 'after 9.5 seconds, a send still waits');
+
+    $at->(10);
+    is($all->(), $FAILS, 'after 10 seconds, no action does');
+
+    $redis->start;
+    until_it_works();
+
+    $at = stop_redis($redis);
+    is(json(@SEND), $WAITS, 'a later outage has its own 10 seconds');
+
+    $redis->start;
+    until_it_works();
+    $redis->command(qw/CONFIG SET maxmemory 1/);
+    is(json(@SEND), $FAILS, 'a full Redis has no part in them');
+    $redis->command(qw/CONFIG SET maxmemory 0/);
+
+    finish();
+};
+
+subtest 'the 10 seconds start with the loss' => sub {
+    my $redis = NgxQueues::RedisServer->new(config => [qw/--rdbcompression no/]);
+
+    start_server($redis);
+
+    # At 0.1 s each, these keys keep Redis loading.
+
+    $redis->command(EVAL => 'for i = 1, 3000 do redis.call("SET", "filler" .. i, ("x"):rep(1024)) end', 0);
+    $redis->command('SAVE');
+
+    my $at = stop_redis($redis);
+
+    $at->(10);
+    is(json(@SEND), $FAILS, 'and not with the first request');
+
+    $redis->start(qw/--key-load-delay 100000 --loading-process-events-interval-bytes 1024/);
+
+    my $rejections = $redis->cli(qw/INFO errorstats/);
+
+    tick_until(0.1, sub { $redis->cli(qw/INFO errorstats/) ne $rejections });
+    is(json(@SEND), $FAILS, 'or with LOADING');
+    $redis->kill;
+    $redis->start;
+    until_it_works();
+
+    $redis->stop;
+
+    my $send = start_json('/', @SEND);
+
+    tick_until(0.5, sub { $server->error_log =~ /lost: (?:a command|PING) timed out/ });
+    is(response($send), $FAILS, 'a request to a Redis that hangs has waited already');
+    $redis->kill;
+    is(json(@SEND), $FAILS, 'and the end of that connection starts no wait');
+
+    finish();
+};
+
+subtest 'the connection for sends' => sub {
+    my $redis = NgxQueues::RedisServer->new(port => 1);
+    my $replica = NgxQueues::RedisServer->new(port => 1, replica_of => $redis);
+
+    $replica->synced;
+    start_server($redis, http => 'queues_redis_replicas 1 2s;');
+    tick_until(0.1, sub { json(@SEND) eq $WORKS });
+    reject_writes($redis);
+    is(json(@SEND), $FAILS, 'without a loss, a send does not wait');
+
+    my ($id) = $redis->command(qw/CLIENT LIST/) =~ /^id=(\d+) .* name=ngx_queues-sends/m;
+
+    lose(sends => sub { $redis->command(qw/CLIENT KILL ID/, $id) });
+    is(json(@SEND), $WAITS, 'the loss of that connection alone counts');
+
+    finish();
+};
+
+for my $class (qw/NgxQueues::RedisSentinel NgxQueues::RedisCluster/) {
+    subtest $class => sub {
+        my $redis = $class->new(replicas => 1, shards => 2);
+        my $primary = $redis->can('owner') ? $redis->owner('ngxq:{o/p}') : $redis->primary;
+        my ($other) = grep { $_ != $primary } $redis->primaries;
+        my ($replica) = $redis->replicas_of($primary);
+
+        start_server($redis, $other ? (locations => 'location /other/ { queues_sqs_api o/'
+                                                    . $redis->project_on($other) . '; }') : ());
+        until_it_works('/other/') if $other;
+        reject_writes($_) for $replica, $other // ();
+
+        my $at = stop_redis($primary);
+
+        is(json(@SEND), $WAITS, 'a send waits');
+        is(response(start_json('/other/', @SEND)), $FAILS, 'but not one for another shard') if $other;
+
+        $redis->fail_over($primary);
+        tick_until(0.02, sub { json(@SEND) && $server->error_log =~ /request failed: Redis has too few.*"POST \/ / });
+        is(json(@SEND), $WAITS, 'the time goes on while the new primary rejects sends');
+
+        $at->(10);
+        is(json(@SEND), $FAILS, 'and the failover does not restart it');
+
+        finish();
+    };
+}
+
+done_testing;
