@@ -15,59 +15,24 @@ use JSON::PP 'encode_json';
 use POSIX 'mkfifo';
 use Test::More;
 
-use NgxQueues::Docs 'block';
-use NgxQueues::Process qw/spawn reap slurp spurt temp_dir/;
+use NgxQueues::Process qw/reap slurp spurt temp_dir/;
 use NgxQueues::Server;
 use NgxQueues::Sqs;
-use NgxQueues::Toolchains qw/maven_build go_build python_env @JAVA/;
+use NgxQueues::SqsPrograms qw/build_programs start_program/;
 use NgxQueues::Wait;
 
-my $PAGE = 'docs/compatible/sqs.md';
 my $MESSAGES = 'queues.messages.send,queues.messages.receive';
 my $NGINX_WORKERS = 3;
 my $TIMEOUT = 600;
 my @QUEUES = qw/jobs jobs.fifo/;
 
 my $top = $NgxQueues::Process::top;
-my $settings = temp_dir();
-
-spurt("$settings/Settings.java", <<'END' . block($PAGE, qr/\@Bean/) . "}\n");
-package interop;
-
-import io.awspring.cloud.autoconfigure.sqs.SqsAsyncClientCustomizer;
-import java.net.URI;
-import org.springframework.beans.factory.annotation.Value;
-import org.springframework.context.annotation.Bean;
-import org.springframework.context.annotation.Configuration;
-import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
-
-@Configuration
-class Settings {
-END
-
-spurt("$settings/settings.go", <<'END' . block($PAGE, qr/func newClient/));
-package main
-
-import (
-	"os"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-)
-END
-
-my @java = (@JAVA, '-cp', maven_build(
-    't/interop/sqs/java', "$settings/Settings.java" => 'src/main/java/interop/Settings.java'));
-my $go = go_build('t/interop/sqs/go', "$settings/settings.go" => 'worker/settings.go');
-my $python = python_env('t/interop/sqs/python');
-
-delete @ENV{ grep { /^(?:AWS|CELERY|SPRING)_|_proxy$/i } keys %ENV };
+my ($java, $go, $python) = build_programs();
 
 # The settings for Spring and Go must not use the key of the other AWS services.
 
 my @workers = (
-    { name => 'Spring Cloud AWS', command => [@java, 'interop.Worker'],
+    { name => 'Spring Cloud AWS', command => [@$java, 'interop.Worker'],
       env => { AWS_ACCESS_KEY_ID => 'other', SQS_KEY_ID => 'spring', LOGGING_LEVEL_IO_AWSPRING => 'debug' },
       stopping => qr/Stopping container/ },
     { name => 'Go', command => ["$go/worker"],
@@ -91,14 +56,7 @@ sub start_server {
 sub start {
     my ($log, $env, @command) = @_;
 
-    return spawn({ out => "$dir/$log", death => 'TERM', env => {
-        HOME => $dir, PYTHONDONTWRITEBYTECODE => 1,
-        AWS_EC2_METADATA_DISABLED => 'true', AWS_ACCESS_KEY_ID => 'all',
-        (map { $_ => 'us-east-1' } qw/AWS_REGION AWS_DEFAULT_REGION/),
-        (map { $_ => $server->url } qw/AWS_ENDPOINT_URL AWS_ENDPOINT_URL_SQS/),
-        (map { $_ => NgxQueues::Sqs::secret() } qw/AWS_SECRET_ACCESS_KEY SQS_SECRET/),
-        %$env,
-    } }, 'env', "--chdir=$dir", @command);
+    return start_program($server, "$dir/$log", $env, @command);
 }
 
 sub start_worker { return start(work => $worker->{env}, @{ $worker->{command} }, 'work') }
@@ -283,7 +241,7 @@ sub without_dead_letter_queue {
 subtest SDKs => sub {
     start_server();
 
-    for my $program ([Java => @java, 'interop.Sdk'], [Go => "$go/sdk"],
+    for my $program ([Java => @$java, 'interop.Sdk'], [Go => "$go/sdk"],
                      [boto3 => $python, "$top/t/client/sqs.py"])
     {
         my ($name, @command) = @$program;
