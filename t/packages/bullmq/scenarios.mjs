@@ -3,7 +3,7 @@
 import assert from "node:assert/strict"
 import { describe, it } from "node:test"
 import { require, times, until } from "../node/helpers.mjs"
-import { BULLMQ, HOUR, KEEP_COMPLETED, REFERENCES, dataOf, differences, event, fail, gate, ours, pick, runOne, setUp } from "./helpers.mjs"
+import { BULLMQ, HOUR, KEEP_COMPLETED, REFERENCES, dataOf, differences, event, fail, gate, keysOf, ours, pick, runOne, setUp } from "./helpers.mjs"
 
 const YEARLY = { pattern: "0 0 3 29 2 *" }
 // Version 0.7.0 reorders a request in which only some jobs have a key.
@@ -239,6 +239,33 @@ const SCENARIOS = [{
     return [job.name, job.data, job.opts.attempts, job.opts.repeat.every, job.repeatJobKey, next, listed, removed]
   },
   expected: ["poll", 5, 3, 1000, "tick", "02-28T18:00", ["year.end,year.end,Asia/Tokyo,", "tick,poll,,1000"], [true, false, undefined]],
+}, {
+  title: "the list of schedulers has no ids, so a start that removes them by id keeps them",
+  async run({ queue }) {
+    const removed = []
+    for (const key of ["undefined", "a", "a"]) {
+      for (const { id } of await queue.getJobSchedulers()) removed.push(await queue.removeJobScheduler(id))
+      await queue.upsertJobScheduler(key, YEARLY)
+    }
+    return [removed, await keysOf(queue)]
+  },
+  expected: [[false, false, false], ["a", "undefined"]],
+}, ...[undefined, null].map((id) => ({
+  title: `the id ${id} finds and removes nothing`,
+  async run({ queue, library }) {
+    await queue.add("a")
+    const results = [await queue.getJob(id), await library.Job.fromId(queue, id), await queue.getJobState(id), await queue.remove(id), await queue.removeJobScheduler(id)]
+    await assert.rejects(queue.upsertJobScheduler(id, YEARLY), library === ours ? /needs an id/ : Error)
+    return [results, await queue.getWaitingCount()]
+  },
+  expected: [[undefined, undefined, "unknown", 1, false], 1],
+})), {
+  title: "a scheduler's id can be empty",
+  async run({ queue }) {
+    await queue.upsertJobScheduler("", YEARLY, { name: "a" })
+    return [await keysOf(queue), await queue.removeJobScheduler(""), await keysOf(queue)]
+  },
+  expected: [[""], true, []],
 }, {
   title: "a scheduler uses the process's time zone",
   async run({ queue }) {
