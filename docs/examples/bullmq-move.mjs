@@ -1,15 +1,19 @@
 // Moves a queue's waiting, delayed and interrupted jobs from Redis, in an application that has the switch. See docs/jobs/migrate.md.
 // It names each job, flow and scheduler that stays behind, and then exits with 1. Failed jobs stay without a report.
 // If an unfinished job of the new queue has the same jobId, the old job is dropped as its duplicate.
+// In a monorepo, copy it into a package that depends on bullmq.
 //
 //     REDIS_URL=redis://… node bullmq-move.mjs QUEUE [PREFIX]
 
 import { createHash } from "node:crypto"
+import { createRequire } from "node:module"
 import { Queue } from "bullmq"
-import { Queue as OldQueue } from "bullmq-original"
 
 /** @import { Job } from "bullmq-original" */
 /** @typedef {{ key: string, name: string, id?: string, pattern?: string, every?: number | string, tz?: string }} Scheduler */
+
+// With pnpm, only the switch can load the original.
+const requireInSwitch = createRequire(createRequire(import.meta.url).resolve("bullmq"))
 
 // The key that BullMQ computes for a repeatable job
 const COMPUTED_KEY = /^[\da-f]{32,}$|(:.*){4}/
@@ -31,6 +35,8 @@ const [name, prefix = "bull"] = process.argv.slice(2)
 const options = { connection: connectionTo(process.env.REDIS_URL ?? ""), prefix }
 if (!name) throw new Error("pass the queue's name")
 if (!("settings" in await import("bullmq"))) throw new Error("install the switch first")
+/** @type {typeof import("bullmq-original")} */
+const { Queue: OldQueue } = requireInSwitch("bullmq-original")
 const [old, queue] = [new OldQueue(name, options), new Queue(name, options)]
 const redis = await (old.client ?? old.backend.client)
 
