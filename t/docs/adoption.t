@@ -195,7 +195,7 @@ END
 
     # npm needs the user's cache and registry. Its log of requests shows progress.
 
-    sh('the commands install the switch', <<"END" . block($page, qr/bullmq-switch/));
+    sh('the commands install the switch', <<"END" . block($page, qr/^npm ls bullmq/m));
 set -e
 export HOME=$ENV{HOME} npm_config_prefer_offline=true npm_config_ignore_scripts=true
 export npm_config_audit=false npm_config_update_notifier=false npm_config_loglevel=http
