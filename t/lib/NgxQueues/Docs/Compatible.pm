@@ -11,6 +11,7 @@ my @elsewhere = (
     (map { ['docs/compatible/sqs.md', $_, qr/./, 't/docs/guides_sqs.t'] } qw/sh python yaml/),
     (map { ['docs/compatible/sqs.md', $_, qr/./, 't/interop/sqs.t'] } qw/java go/),
     (map { ['docs/jobs/frameworks.md', $_, qr/./, 't/docs/guides_frameworks.t'] } qw/php ruby yaml/),
+    ['docs/jobs/migrate.md', 'sh', qr/pnpm install/, 't/interop/pnpm.t'],
     (map { ['docs/jobs/migrate.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python ruby js/),
     (map { ['docs/jobs/testing.md', $_, qr/./, 't/docs/adoption.t'] } qw/sh python/),
     ['docs/compatible/queen-differences.md', 'json', qr/"leaseId"|"noop"|"type"|"lease_expires_at"/,
