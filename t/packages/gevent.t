@@ -14,6 +14,7 @@ use NgxQueues::Server;
 use NgxQueues::Wait;
 
 my $python = $ENV{PACKAGE_PYTHON} // conda_python('3.14');
+my $loop = $ENV{PYTHON_LOOP} // 'asyncio';
 
 # No lease expires, however slow the machine is.
 my $server = NgxQueues::Server->new(redis => { clock => NgxQueues::Clock->new(stopped_at => time) });
@@ -27,8 +28,9 @@ sub start_worker {
     $app->call(configure => 'q');
     $log = temp_dir() . '/log';
 
-    my %env = (%PYTHON_ENV, QUEUES_URL => $server->url, QUEUES_KEY => $server->key,
-               QUEUES_PROJECT => $app->{project});
+    # The worker installs uvloop itself, after the monkey patching.
+    my %env = (%PYTHON_ENV, PYTHONPATH => "$NgxQueues::Process::top/src/clients/python",
+               QUEUES_URL => $server->url, QUEUES_KEY => $server->key, QUEUES_PROJECT => $app->{project});
 
     return spawn({ out => $log, env => \%env }, $python,
                  "$NgxQueues::Process::top/t/packages/gevent_worker.py", $method);
@@ -42,6 +44,7 @@ sub send_job {
 
 sub result { return $app->call(result => 'q', $_[0]) }
 
+# From Python 3.14 on, the patching breaks multiprocessing's own forkserver.
 for my $method (qw/fork spawn/) {
     subtest $method => sub {
         my $parent = start_worker($method);
@@ -53,6 +56,9 @@ for my $method (qw/fork spawn/) {
              'a crash is reported');
         is(result(send_job(hang => how => $_)), 'timeout', "a handler that $_ gets Interrupted")
             for 'sleeps', $method eq 'fork' ? ('computes', 'waits for a greenlet') : ();
+        ok(result(send_job(echo_async => text => $text)) =~ /^$loop\S* x++\z/, "async job $_ runs in $loop")
+            for 1 .. 4;
+        is(result(send_job('hang_async')), 'timeout', 'an async handler is cancelled');
         kill TERM => $parent;
         is(reap($parent, 40), 0, 'SIGTERM stops the worker');
         unlike(slurp($log) =~ s/x{100,}//r, qr/Traceback/, 'gevent reports no error');

@@ -5,6 +5,7 @@ import gevent.monkey
 
 gevent.monkey.patch_all()
 
+import asyncio
 import contextlib
 import itertools
 import logging
@@ -15,6 +16,9 @@ import threading
 import time
 
 from ngx_queues import Interrupted, Queue, Worker
+
+if os.environ.get("PYTHON_LOOP") == "uvloop":
+    import with_uvloop.sitecustomize  # noqa: F401
 
 
 @contextlib.contextmanager
@@ -52,6 +56,20 @@ def hang(how):
     except Interrupted as interruption:
         time.sleep(0.01)  # a cleanup can use gevent's loop
         return interruption.reason
+
+
+@worker.task(attempts=1)
+async def echo_async(text):
+    await asyncio.sleep(0.01)
+    return f"{type(asyncio.get_running_loop()).__module__} {text}"
+
+
+@worker.task(attempts=1, timeout_seconds=1)
+async def hang_async():
+    try:
+        await asyncio.sleep(600)
+    except asyncio.CancelledError as cancellation:
+        return cancellation.args[0]
 
 
 @worker.task(attempts=1)

@@ -14,7 +14,19 @@ use NgxQueues::Server;
 # No lease expires, however slow the machine is.
 my $server = NgxQueues::Server->new(workers => 2, redis => { clock => NgxQueues::Clock->new(stopped_at => time) });
 
-unittest_ok($server, $PYTHON, $_) for qw/internals functions interruptions groups event_loops programs/;
+unittest_ok($server, $PYTHON, $_) for qw/async_jobs event_loops groups interruptions/;
+
+# These have no event loop.
+if (!$ENV{PYTHON_LOOP}) {
+    unittest_ok($server, $PYTHON, $_) for qw/internals functions programs/;
+}
+
+# Debian's uvloop is old. python_versions.t has the current one.
+if (!$ENV{PACKAGE_PYTHON}) {
+    local $ENV{PYTHON_LOOP} = 'uvloop';
+
+    subtest uvloop => sub { unittest_ok($server, $PYTHON, 'async_jobs') };
+}
 
 $server->finish;
 done_testing;

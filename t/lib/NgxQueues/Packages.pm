@@ -3,7 +3,8 @@ package NgxQueues::Packages;
 # Drives the packages of src/clients through t/packages/driver.*, so that one
 # scenario tests both. LANGUAGES=node or LANGUAGES=python selects one,
 # ONLY=PATTERN selects scenarios, and PACKAGE_PYTHON=FILE the interpreter.
-# PYTHON_MODE is a start method, or "serve". CHECK_IN_MS shortens the time between check-ins.
+# PYTHON_MODE is a start method, or "serve". PYTHON_LOOP=uvloop installs that event loop.
+# CHECK_IN_MS shortens the time between check-ins.
 #
 #     scenario $server, 'title', sub { my ($app) = @_; ... };
 #
@@ -32,7 +33,7 @@ use NgxQueues::Relay;
 use NgxQueues::Seed 'seed';
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/conda_python relay_locations scenario script_ok unittest_ok
+our @EXPORT_OK = qw/conda_python pypi_python relay_locations scenario script_ok unittest_ok
                     @LANGUAGES @SCENARIO_FILES $PYTHON %PYTHON_ENV/;
 
 my $top = $NgxQueues::Process::top;
@@ -40,7 +41,7 @@ my $projects = 0;
 
 our @LANGUAGES = split ' ', $ENV{LANGUAGES} // 'node python';
 our $PYTHON = $ENV{PACKAGE_PYTHON} // '/usr/bin/python3';
-our %PYTHON_ENV = (PYTHONPATH => "$top/src/clients/python", PYTHONDONTWRITEBYTECODE => '',
+our %PYTHON_ENV = (PYTHONPATH => python_path($top), PYTHONDONTWRITEBYTECODE => '',
                    PYTHONPYCACHEPREFIX => "$top/build/pycache");
 
 # The scenarios that also pass with the packages of 0.6.0. t/compat adds those of later releases.
@@ -52,6 +53,13 @@ our @SCENARIO_FILES = map { "t/packages/$_.t" } qw/queue outcomes slots heartbea
 
 our $TREE = $top;
 our $PAGES = 'docs/jobs';
+
+sub python_path {
+    my ($tree) = @_;
+
+    return join ':', "$tree/src/clients/python",
+                $ENV{PYTHON_LOOP} ? "$top/t/packages/with_$ENV{PYTHON_LOOP}" : ();
+}
 
 sub scenario {
     my ($server, $title, $steps) = @_;
@@ -95,8 +103,8 @@ sub unittest_ok {
     my ($server, $python, $name) = @_;
 
     my $dir = temp_dir();
-    my %env = (%PYTHON_ENV, QUEUES_URL => $server->url, QUEUES_KEY => $server->key,
-               QUEUES_PROJECT => 'o/p', SEED => seed(), TMPDIR => $dir);
+    my %env = (%PYTHON_ENV, PYTHONPATH => python_path($top), QUEUES_URL => $server->url,
+               QUEUES_KEY => $server->key, QUEUES_PROJECT => 'o/p', SEED => seed(), TMPDIR => $dir);
     my $pid = spawn({ out => "$dir/out", env => \%env }, $python, "$top/t/packages/python/$name.py", '-v');
 
     return Test::More::ok(reap($pid, 90, "$dir/out") == 0 && slurp("$dir/out") =~ /^Ran [1-9]/m, $name)
@@ -109,8 +117,26 @@ sub unittest_ok {
 sub conda_python {
     my ($version) = @_;
 
-    my $dir = "$top/build/python-$version";
-    my @packages = qw/django gevent pip psycopg/;
+    return install_python("$top/build/python-$version", $version, qw/django gevent pip psycopg/);
+}
+
+# The same with t/packages/requirements.txt, because conda-forge's libraries lag behind
+# its Python. That needs PyPI, so it is only for the release test.
+
+sub pypi_python {
+    my ($version) = @_;
+
+    my $dir = "$top/build/python-$version-pypi";
+    my $python = install_python($dir, $version, 'pip');
+
+    system("$python -m pip install -r $top/t/packages/requirements.txt >$dir.log 2>&1") == 0
+        or die "pip failed; see $dir.log\n";
+
+    return $python;
+}
+
+sub install_python {
+    my ($dir, $version, @packages) = @_;
 
     open my $lock, '<', __FILE__ or die "open: $!\n";
     flock $lock, LOCK_EX;
@@ -144,7 +170,7 @@ sub new {
                    python => [$PYTHON, "$TREE/t/packages/driver.py"]);
 
     $self->{pid} = spawn({ out => "$dir/out", env => {
-        %PYTHON_ENV, PYTHONPATH => "$TREE/src/clients/python",
+        %PYTHON_ENV, PYTHONPATH => python_path($TREE),
         QUEUES_URL => $server->url, QUEUES_KEY => $server->key, %env,
     } }, 'sh', '-c', 'exec "$@" <"$0/in" 2>>"$0/log"', $dir, @{ $command{$language} });
 

@@ -7,7 +7,7 @@ import unittest
 import uuid
 from pathlib import Path
 
-from helpers import start_python, until
+from helpers import LOOP, start_python, until
 from ngx_queues import Queue
 
 RECEIVER = """
@@ -89,6 +89,22 @@ class Project(unittest.TestCase):
     def test_a_child_has_no_other_receivers(self):
         self.manage("queues_worker", "--skip-checks", method="spawn")
         self.assertEqual(self.value_of("store.reports.build"), ["audit.tasks"])
+
+    def test_async_tasks_follow_each_other_in_a_child(self):
+        self.append("store/tasks.py", """
+            import asyncio
+
+            @task
+            async def name_loop():
+                await asyncio.sleep(0.01)
+                return type(asyncio.get_running_loop()).__module__
+        """)
+        for method in "fork", "forkserver", "spawn":
+            worker = self.manage("queues_worker", method=method)
+            for _ in range(3):
+                self.assertIn(LOOP, self.value_of("store.tasks.name_loop"))
+            worker.terminate()
+            self.assertEqual(worker.wait(), 0)
 
     def test_no_job_waits_for_the_imports_of_a_child(self):
         self.append("audit/tasks.py", """

@@ -13,6 +13,8 @@ import uuid
 
 from ngx_queues import Queue, Worker
 
+LOOP = os.environ.get("PYTHON_LOOP", "asyncio")
+
 
 def until(condition):
     deadline = time.monotonic() + 60
@@ -52,12 +54,14 @@ class WithQueue:
         return job["state"], job["receive_count"]
 
     def start(self, handler, **options):
+        return self.start_worker(self.worker({"job": handler}, **options))
+
+    def start_worker(self, worker):
         """Returns a function that stops the worker, and waits for that."""
         def stop():
             worker.stop()
             thread.join()
 
-        worker = self.worker({"job": handler}, **options)
         thread = threading.Thread(target=worker.run)
         thread.start()
         self.addCleanup(stop)
