@@ -2,12 +2,16 @@
 
 import asyncio
 import decimal
+from typing import TYPE_CHECKING
 
 from asgiref.sync import sync_to_async
 from django.db import connection
 from django.tasks import task
 
 from ngx_queues import PermanentError, Postpone
+
+if TYPE_CHECKING:  # so the backend must not evaluate annotations
+    from django.tasks import TaskContext
 
 
 @task
@@ -16,7 +20,7 @@ def repeat(text="none", times=1):
 
 
 @task(takes_context=True)
-def fail(context, is_built_in):
+def fail(context: TaskContext, is_built_in):
     kind = KeyError if is_built_in else decimal.Overflow
     raise kind(context.attempt)
 
@@ -31,7 +35,7 @@ async def fail_in_group(postpones):
 
 
 @task(queue_name="slow", takes_context=True)
-async def describe(context, seconds=0):
+async def describe(context: TaskContext, seconds=0):
     await asyncio.sleep(seconds)
     return [context.task_result.id,
             await sync_to_async(lambda: connection.in_atomic_block)()]
