@@ -100,7 +100,9 @@ for my $method (qw/fork forkserver spawn/) {
         $app->unblock(1);
         is(reap($parent, 40), 0, 'a signal to parent and child stops the worker');
         is($app->call(result => 'q', $long_job), 'finished', 'the long job outlasted all this');
-        unlike(slurp($log), qr/Warning/, 'Python warns of nothing');
+
+        # Python 3.15 warns about its own __mp_main__ in any traceback.
+        unlike(slurp($log), qr/Warning(?!: Module globals is missing a __spec__)/, 'Python warns of nothing');
 
         $parent = start($PYTHON, 'children.py', $method);
         ($id, @pids) = start_job('hold_gil');
@@ -110,11 +112,11 @@ for my $method (qw/fork forkserver spawn/) {
     } or diag(slurp($log) =~ s/x{100,}//r);
 }
 
-for my $method (qw/fork forkserver/) {
+for my $method (qw/fork forkserver spawn/) {
     new_project();
 
     my $drained = send_job('in_transaction');
-    my $parent = start('/usr/bin/python3', 'django_worker.py', $method, temp_dir() . '/db');
+    my $parent = start($PYTHON, 'django_worker.py', $method, temp_dir() . '/db');
 
     wait_for { slurp($log) =~ /drained/ } 60;
     ok($app->call(result => 'q', $drained), "drain() keeps an async handler in Django's transaction");
@@ -124,6 +126,10 @@ for my $method (qw/fork forkserver/) {
 
     send_job(unknown => 'expire') for 1, 2;
     like(wait_for(sub { (slurp($log) =~ /^on_error: (.*)\n/mg)[1] }), qr/new/, 'also in on_error');
+
+    my @async = map { $app->call(send => 'q', 'in_transaction', undef, { attempts => 1 })->{messageId} } 1 .. 3;
+
+    is((grep { !$app->call(result => 'q', $_) } @async), 3, "a child's async handlers are in no transaction");
     stop($parent, 'KILL', 20);
 }
 

@@ -10,7 +10,7 @@ use Test::More;
 use NgxQueues::Packages qw/conda_python unittest_ok/;
 use NgxQueues::Server;
 
-my $python = conda_python('3.14');
+my $python = $ENV{PACKAGE_PYTHON} // conda_python('3.14');
 my $server = NgxQueues::Server->new(workers => 2, http => 'queues_backlog o/packed compress after=0;');
 
 local $ENV{TZ} = 'Asia/Tokyo';
