@@ -63,6 +63,16 @@ sub stop_redis {
     return sub { sleep max(0, $start + $_[0] - time) };
 }
 
+# The visible, delayed and in-flight messages. A worker may still be reconnecting.
+
+sub counts {
+    my ($queue) = @_;
+
+    my $counts = wait_for { $sqs->attributes(QueueUrl => $queue) };
+
+    return join ' ', map { $counts->{"ApproximateNumberOfMessages$_"} } '', qw/Delayed NotVisible/;
+}
+
 sub start_sender {
     my ($name, %env) = @_;
 
@@ -122,8 +132,7 @@ sub sdks {
     $redis->start;
     results_are(restart => qr/sent after a wait/, @default);
     results_are(restart => qr/failed immediately/, @single);
-    is($sqs->attributes(QueueUrl => 'jobs')->{ApproximateNumberOfMessages}, 2 * @default + @single,
-       'each send is stored once');
+    is(counts('jobs'), (2 * @default + @single) . ' 0 0', 'each send is stored once');
 
     $at = stop_redis($redis);
     $at->(15);
@@ -155,12 +164,6 @@ sub stop_dramatiq {
     return reap($pid, 90);
 }
 
-sub counts {
-    my $counts = $sqs->attributes(QueueUrl => 'default') or return '';
-
-    return join ' ', map { $counts->{"ApproximateNumberOfMessages$_"} } '', qw/Delayed NotVisible/;
-}
-
 # Dramatiq retries a job by sending a copy, and deletes the original even if that
 # send fails. So the failing jobs are lost if only the deletes wait (4 seconds), or
 # if the delete still waits when the send has given up (14 seconds).
@@ -186,12 +189,12 @@ sub dramatiq {
 
     if ($seconds > 10) {
         stop_dramatiq($worker);
-        is((wait_for { counts() }), '0 0 ' . @jobs, 'every job is left in flight');
+        is(counts('default'), '0 0 ' . @jobs, 'every job is left in flight');
         $server->redis->advance(12 * 3600);
         $worker = start_dramatiq();
     }
 
-    ok((wait_for { jobs('finished') == @jobs && counts() eq '0 0 0' } 60), 'every job finishes, and is deleted')
+    ok((wait_for { jobs('finished') == @jobs && counts('default') eq '0 0 0' } 60), 'every job finishes, and is deleted')
         or diag(substr slurp("$dir/work"), -4000);
     stop_dramatiq($worker);
 
