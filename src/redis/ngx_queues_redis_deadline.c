@@ -1,5 +1,5 @@
 
-#include "ngx_queues_redis_calls.h"
+#include "ngx_queues_redis_shard.h"
 
 
 /* a link whose oldest command is overdue by less is not given up */
@@ -184,6 +184,7 @@ ngx_queues_redis_deadline_expire(ngx_queues_redis_command_t *cmd)
     /* replies come in order: it keeps its place until its own has come */
 
     cmd->abandoned = 1;
+    cmd->calls->link->shard->failed = ngx_current_msec;
 
     ngx_queues_stat_add(overdue, 1);
 

@@ -359,8 +359,8 @@ ngx_queues_redis_link_lost(ngx_queues_redis_link_t *l, ngx_err_t err,
 
         /* a timeout comes long after the start of its outage */
 
-        if (err != NGX_ETIMEDOUT) {
-            l->broken = ngx_current_msec;
+        if (l->role->functions && !l->stopped && err != NGX_ETIMEDOUT) {
+            ngx_queues_redis_outage_begin(l->shard);
         }
     }
 

@@ -163,8 +163,6 @@ struct ngx_queues_redis_link_s {
 
     ngx_msec_t                        delay;        /* of the next retry */
     ngx_msec_t                        since;        /* when READY began */
-    ngx_msec_t                        broken;       /* when it ended, unless by
-                                                       a timeout; 0: never */
     ngx_msec_t                        received;     /* when anything came */
     ngx_uint_t                        silence;      /* shard checks since */
     ngx_msec_t                        upload_timeout;
@@ -253,6 +251,9 @@ u_char *ngx_queues_redis_link_cause(ngx_queues_redis_link_t *l);
 ngx_msec_t ngx_queues_redis_link_refusal_delay(ngx_queues_redis_link_t *l);
 /* Ends that pause, as the cause may have been corrected.  Accepts NULL. */
 void ngx_queues_redis_link_hurry(ngx_queues_redis_link_t *l);
+
+/* _outage.c: a working connection for calls has broken */
+void ngx_queues_redis_outage_begin(ngx_queues_redis_shard_t *shard);
 
 /* _io.c: bytes */
 void ngx_queues_redis_link_send(ngx_queues_redis_link_t *l,

@@ -91,7 +91,8 @@ ngx_queues_redis_map_assign(ngx_uint_t first, ngx_uint_t last,
         /* an outage lasts until the new primary works */
 
         if (shard->nslots == 1) {
-            shard->commands.link->broken = previous->commands.link->broken;
+            shard->outage = previous->outage;
+            shard->failed = previous->failed;
         }
 
         if (--previous->nslots == 0) {

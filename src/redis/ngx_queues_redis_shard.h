@@ -37,6 +37,9 @@ struct ngx_queues_redis_shard_s {
     time_t                        clock_offset;
     ngx_uint_t                    has_clock;  /* TIME has had any reply */
 
+    ngx_queues_stat_outage_t      outage;
+    ngx_msec_t                    failed;     /* the last break or timeout */
+
     /* in checks, see ngx_queues_redis_shards_check() */
     ngx_uint_t                    unused;     /* since it last had a slot */
     ngx_uint_t                    down;       /* until CLUSTERDOWN is stale */

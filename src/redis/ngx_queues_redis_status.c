@@ -68,28 +68,6 @@ ngx_queues_redis_fails_over(void)
 }
 
 
-static ngx_uint_t
-ngx_queues_redis_link_broke_within(ngx_queues_redis_link_t *l, ngx_msec_t ms)
-{
-    return l && l->broken && ngx_current_msec - l->broken < ms;
-}
-
-
-ngx_uint_t
-ngx_queues_redis_broke_within(ngx_str_t *key, ngx_msec_t ms)
-{
-    ngx_queues_redis_shard_t  *shard;
-
-    shard = ngx_queues_redis_owner(ngx_queues_redis_map_slot(key));
-
-    /* a send can fail before the end of the other connection is noticed */
-
-    return shard
-           && (ngx_queues_redis_link_broke_within(shard->commands.link, ms)
-               || ngx_queues_redis_link_broke_within(shard->sends.link, ms));
-}
-
-
 ngx_uint_t
 ngx_queues_redis_blocked(ngx_str_t *key)
 {

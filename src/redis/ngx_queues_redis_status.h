@@ -8,6 +8,8 @@
 #include <ngx_config.h>
 #include <ngx_core.h>
 
+#include "../stat/ngx_queues_stat_metrics.h"
+
 
 typedef void (*ngx_queues_redis_visit_pt)(void *data, ngx_str_t *shard,
     const ngx_str_t *kind, ngx_uint_t ready);
@@ -21,11 +23,8 @@ ngx_uint_t ngx_queues_redis_sharded(void);
 /* Whether another primary is expected to take over if the current one fails. */
 ngx_uint_t ngx_queues_redis_fails_over(void);
 
-/*
- * Whether a working connection to the key's shard broke within the last "ms".
- * Failed attempts to connect do not count, and neither does a timeout.
- */
-ngx_uint_t ngx_queues_redis_broke_within(ngx_str_t *key, ngx_msec_t ms);
+/* The latest outage of the key's shard, which may be over. */
+ngx_queues_stat_outage_t ngx_queues_redis_outage(ngx_str_t *key);
 
 /* In a cluster, whether a call with the key is known to fail or to be held. */
 ngx_uint_t ngx_queues_redis_blocked(ngx_str_t *key);

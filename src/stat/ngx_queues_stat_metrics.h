@@ -267,6 +267,14 @@ typedef struct {
 } ngx_queues_stat_volume_t;
 
 
+/* of Redis, see src/redis/ngx_queues_redis_outage.c */
+typedef struct {
+    ngx_msec_t                    began;            /* 0: there was none */
+    ngx_msec_t                    calm;             /* ms without a break or a
+                                                       timeout before that */
+} ngx_queues_stat_outage_t;
+
+
 /* what the checks of all workers share */
 typedef struct {
     time_t                        lost_at;          /* the last data loss */
@@ -282,6 +290,7 @@ typedef struct {
     ngx_queues_stat_volume_t      volume;
 
     ngx_queues_stat_fault_t       ignored_schedule;
+    ngx_queues_stat_outage_t      outage;           /* latest, of any shard */
 } ngx_queues_stat_node_t;
 
 

@@ -73,6 +73,9 @@ ngx_queues_stat_init_zone(ngx_shm_zone_t *zone, void *data)
     z->since = ngx_time();
     z->marks.mutex = &shpool->mutex;
 
+    /* if Redis is down now, nothing is known about the time before */
+    z->node.outage.began = ngx_current_msec;
+
     if (RAND_bytes((u_char *) &z->marks.node, sizeof(uint64_t)) != 1) {
         ngx_log_error(NGX_LOG_EMERG, zone->shm.log, 0, "RAND_bytes() failed");
         return NGX_ERROR;

@@ -152,7 +152,9 @@ sub jobs {
 }
 
 sub start_dramatiq {
-    return start_program($server, "$dir/work", { PYTHONPATH => "$programs/python" },
+    my (%env) = @_;
+
+    return start_program($server, "$dir/work", { PYTHONPATH => "$programs/python", %env },
                          $python, qw/-m dramatiq --processes 1 actors/);
 }
 
@@ -165,11 +167,13 @@ sub stop_dramatiq {
 }
 
 # Dramatiq retries a job by sending a copy, and deletes the original even if that
-# send fails. So the failing jobs are lost if only the deletes wait (4 seconds), or
-# if the delete still waits when the send has given up (14 seconds).
+# send fails. So the failing jobs are lost if only the deletes wait, or if a delete
+# still waits when the send has given up.
+#
+# Redis stops at 0 seconds. It then starts and stops in turn at the case's times.
 
 sub dramatiq {
-    my ($seconds) = @_;
+    my (%case) = @_;
 
     my @jobs = qw/fail1 fail2 fail3 fail4 pass1 pass2/;
 
@@ -177,20 +181,24 @@ sub dramatiq {
     reap(start_program($server, "$dir/send", {}, $python, "$programs/python/actors.py", @jobs), 60) == 0
         or die slurp("$dir/send");
 
-    my $worker = start_dramatiq();
+    my $worker = start_dramatiq(%{ $case{env} // {} });
 
     wait_for { jobs('started') == @jobs } 60;
 
-    my $at = stop_redis($server->redis);
+    my $redis = $server->redis;
+    my $at = stop_redis($redis);
 
     spurt("$dir/go", '');
-    $at->($seconds);
-    $server->redis->start;
 
-    if ($seconds > 10) {
+    for my $seconds (@{ $case{times} }) {
+        $at->($seconds);
+        $redis->running ? $redis->shutdown : $redis->start;
+    }
+
+    if ($case{in_flight}) {
         stop_dramatiq($worker);
         is(counts('default'), '0 0 ' . @jobs, 'every job is left in flight');
-        $server->redis->advance(12 * 3600);
+        $redis->advance(12 * 3600);
         $worker = start_dramatiq();
     }
 
@@ -219,6 +227,9 @@ subtest Cluster => sub {
     sdks($redis, $redis->owner('ngxq:{o/p}'), 'queues_redis_replicas 1 2s;');
 };
 
-subtest "Dramatiq, $_ seconds" => \&dramatiq, $_ for 4, 14;
+subtest 'Dramatiq, 4 seconds' => \&dramatiq, times => [4];
+subtest 'Dramatiq, 14 seconds' => \&dramatiq, times => [14], in_flight => 1;
+subtest 'Dramatiq, two outages' => \&dramatiq, times => [7, 9, 14], in_flight => 1;
+subtest 'Dramatiq, two attempts' => \&dramatiq, times => [8], in_flight => 1, env => { AWS_MAX_ATTEMPTS => 2 };
 
 done_testing;

@@ -6,6 +6,7 @@
 use strict;
 use warnings;
 
+use IO::Socket::INET;
 use JSON::PP 'decode_json';
 use List::Util qw/pairmap uniq/;
 use Test::More;
@@ -26,12 +27,23 @@ my $WORKS = '200 none none';
 
 my @SEND = (SendMessage => QueueUrl => 'jobs', MessageBody => 'x');
 
-my ($server, $clock, $client);
+my ($server, $clock, $client, @receipt);
+
+# A connection wakes the worker, which then runs the timers that are due.
+
+sub advance {
+    my ($seconds) = @_;
+
+    $clock->advance($seconds);
+    IO::Socket::INET->new('127.0.0.1:' . $server->port);
+
+    return;
+}
 
 sub tick_until {
     my ($step, $condition) = @_;
 
-    return wait_for { $condition->() || $clock->advance($step) && 0 } 60;
+    return wait_for { $condition->() || advance($step) } 60;
 }
 
 sub response {
@@ -50,7 +62,9 @@ sub response {
 sub start_json {
     my ($path, $action, %params) = @_;
 
-    return $client->start(POST => $path, \%params, headers => { 'X-Amz-Target' => "AmazonSQS.$action" });
+    my %headers = ('X-Amz-Target' => "AmazonSQS.$action", 'amz-sdk-request' => delete $params{attempts});
+
+    return $client->start(POST => $path, \%params, headers => \%headers);
 }
 
 sub json { return response(start_json('/', @_)) }
@@ -59,6 +73,14 @@ sub query {
     my ($action, %params) = @_;
 
     return response($client->start(GET => '/?' . join '&', pairmap { "$a=$b" } Action => $action, %params));
+}
+
+# The responses to a send and to a delete
+
+sub both {
+    my @options = @_;
+
+    return [json(@SEND, @options), json(DeleteMessage => @receipt, @options)];
 }
 
 sub until_it_works {
@@ -82,14 +104,27 @@ location /metrics { queues_metrics; }
 END
     $client = $server->client(key => undef);
 
-    return until_it_works();
+    until_it_works();
+    tick_until(0.1, sub { json(@SEND) eq $WORKS });
+
+    my $receive = start_json('/', ReceiveMessage => QueueUrl => 'jobs', VisibilityTimeout => 3600);
+
+    response($receive);
+    @receipt = (QueueUrl => 'jobs', ReceiptHandle => decode_json($receive->result->{body})->{Messages}[0]{ReceiptHandle});
+
+    return;
 }
 
 # A worker needs its timers to exit.
 
-sub finish {
+sub quit {
     $server->signal('QUIT');
-    tick_until(0.1, sub { gone($server->pid) });
+
+    return tick_until(0.1, sub { gone($server->pid) });
+}
+
+sub finish {
+    quit();
 
     return $server->finish;
 }
@@ -113,7 +148,7 @@ sub lose {
 
     my $start = $clock->now;
 
-    return sub { $clock->advance($start + $_[0] - $clock->now) };
+    return sub { advance($start + $_[0] - $clock->now) };
 }
 
 sub stop_redis {
@@ -132,14 +167,8 @@ subtest 'one server' => sub {
     my $redis = NgxQueues::RedisServer->new(aof => 1);
 
     start_server($redis);
-    json(@SEND);
 
     my @queue = (QueueUrl => 'jobs');
-    my $received = start_json('/', ReceiveMessage => @queue, VisibilityTimeout => 3600);
-
-    response($received);
-
-    my @receipt = (@queue, ReceiptHandle => decode_json($received->result->{body})->{Messages}[0]{ReceiptHandle});
     my @requests = (
         \@SEND, [ReceiveMessage => @queue], [ReceiveMessage => @queue, WaitTimeSeconds => 20],
         [DeleteMessage => @receipt], [ChangeMessageVisibility => @receipt, VisibilityTimeout => 5],
@@ -173,11 +202,11 @@ subtest 'one server' => sub {
     $at->(10);
     is($all->(), $FAILS, 'after 10 seconds, no action does');
 
+    $at->(16);
     $redis->start;
     until_it_works();
-
-    $at = stop_redis($redis);
-    is(json(@SEND), $WAITS, 'a later outage has its own 10 seconds');
+    stop_redis($redis);
+    is($all->(), $WAITS, 'a later outage has its own 10 seconds');
 
     $redis->start;
     until_it_works();
@@ -225,13 +254,72 @@ subtest 'the 10 seconds start with the loss' => sub {
     finish();
 };
 
+# Dramatiq deletes a failed job after it has given up sending the copy.
+
+subtest 'a delete does not wait if a send can have given up' => sub {
+    my $redis = NgxQueues::RedisServer->new(aof => 1);
+
+    start_server($redis);
+
+    my $at = stop_redis($redis);
+
+    is_deeply(both(attempts => 'attempt=1; max=2'), [$WAITS, $FAILS], 'with two attempts');
+    is_deeply(both(attempts => "attempt=2; max=$_"), [$WAITS, $WAITS], "but it does with $_") for 3, 20;
+
+    $at->(14);
+    $redis->start;
+    until_it_works();
+    $at = stop_redis($redis);
+    is_deeply(both(), [$WAITS, $FAILS], 'soon after another outage');
+
+    $at->(20);
+    $redis->start;
+    until_it_works();
+    $redis->stop;
+
+    my $hanging = start_json('/', 'ListQueues');
+
+    # After two more requests, the worker has passed that one to Redis.
+
+    $client->get('/closed/') for 1, 2;
+    advance(5);
+    response($hanging);
+    lose(commands => sub { $redis->kill });
+    is_deeply(both(), [$WAITS, $FAILS], 'after a timeout');
+
+    finish();
+};
+
+subtest 'a worker that starts during the outage' => sub {
+    my $redis = NgxQueues::RedisServer->new(aof => 1);
+
+    start_server($redis);
+
+    my $at = stop_redis($redis);
+
+    $at->(5);
+    $server->reload;
+    $client = $server->client(key => undef);
+    is_deeply(both(), [$WAITS, $WAITS], 'a reload keeps the 10 seconds');
+    $at->(10);
+    is_deeply(both(), [$FAILS, $FAILS], 'and their end');
+
+    quit();
+    $server->start;
+    $client = $server->client(key => undef);
+    is_deeply(both(), [$WAITS, $FAILS], 'after a restart, only a send waits');
+    advance(10);
+    is_deeply(both(), [$FAILS, $FAILS], 'for 10 seconds');
+
+    finish();
+};
+
 subtest 'the connection for sends' => sub {
     my $redis = NgxQueues::RedisServer->new(port => 1);
     my $replica = NgxQueues::RedisServer->new(port => 1, replica_of => $redis);
 
     $replica->synced;
     start_server($redis, http => 'queues_redis_replicas 1 2s;');
-    tick_until(0.1, sub { json(@SEND) eq $WORKS });
     reject_writes($redis);
     is(json(@SEND), $FAILS, 'without a loss, a send does not wait');
 
@@ -257,7 +345,7 @@ for my $class (qw/NgxQueues::RedisSentinel NgxQueues::RedisCluster/) {
 
         my $at = stop_redis($primary);
 
-        is(json(@SEND), $WAITS, 'a send waits');
+        is_deeply(both(), [$WAITS, $WAITS], 'requests wait');
         is(response(start_json('/other/', @SEND)), $FAILS, 'but not one for another shard') if $other;
 
         $redis->fail_over($primary);

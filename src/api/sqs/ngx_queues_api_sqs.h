@@ -118,6 +118,11 @@ extern const ngx_queues_api_code_t   ngx_queues_sqs_codes[];
 extern const ngx_queues_api_route_t  ngx_queues_sqs_actions[];
 
 
+/* ngx_queues_api_sqs_outage.c */
+
+ngx_int_t ngx_queues_sqs_outage(ngx_queues_api_t *api);
+
+
 /* ngx_queues_api_sqs_response.c */
 
 /* Fails sqs->entry if that is set, or else the request.  Returns NGX_ERROR. */
@@ -126,7 +131,6 @@ ngx_int_t ngx_queues_sqs_fail(ngx_queues_sqs_t *sqs, ngx_uint_t error,
 void ngx_queues_sqs_error(ngx_queues_json_t *out,
     ngx_queues_api_t *api, ngx_queues_api_told_t *told);
 ngx_int_t ngx_queues_sqs_error_headers(ngx_http_request_t *r);
-ngx_int_t ngx_queues_sqs_outage(ngx_queues_api_t *api);
 void ngx_queues_sqs_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 

@@ -5,7 +5,6 @@
 
 #include "ngx_queues_api_sqs_settings.h"
 #include "../core/ngx_queues_api_sends.h"
-#include "../../redis/ngx_queues_redis_status.h"
 
 
 #define NGX_QUEUES_SQS_XML     "<?xml version=\"1.0\"?>"
@@ -16,10 +15,6 @@
     " xmlns=\"https://sts.amazonaws.com/doc/2011-06-15/\""
 
 #define NGX_QUEUES_SQS_LEGACY  "AWS.SimpleQueueService."
-
-/* seconds; the most that the SDKs accept, and they make two retries */
-#define NGX_QUEUES_SQS_RETRY_DELAY   5
-#define NGX_QUEUES_SQS_SHORT_OUTAGE  (2 * NGX_QUEUES_SQS_RETRY_DELAY)
 
 #define ngx_queues_sqs_code(error, status, code)                              \
     [NGX_QUEUES_##error] = { status, ngx_string(code) }
@@ -328,41 +323,6 @@ ngx_queues_sqs_error_headers(ngx_http_request_t *r)
     r->headers_out.content_type_len = r->headers_out.content_type.len;
 
     return NGX_OK;
-}
-
-
-/*
- * Without x-amz-retry-after, AWS's SDKs use up their retries within 0.2 s.
- *
- * The delay is the same for all actions, and ends before the last attempt of
- * any request.  Dramatiq deletes a failed job even if it could not send the
- * copy, so a delete that outlasts that send would lose the job.
- */
-
-ngx_int_t
-ngx_queues_sqs_outage(ngx_queues_api_t *api)
-{
-    ngx_http_request_t *r = api->op->request;
-
-    ngx_str_t  delay;
-
-    if (!ngx_queues_redis_broke_within(&api->root,
-                                       NGX_QUEUES_SQS_SHORT_OUTAGE * 1000))
-    {
-        return NGX_OK;
-    }
-
-    /* the SDK for JavaScript obeys the first of the two headers */
-
-    api->retry_after = NGX_QUEUES_SQS_RETRY_DELAY;
-
-    if (ngx_queues_format(r->pool, &delay, "%ui", api->retry_after * 1000)
-        != NGX_OK)
-    {
-        return NGX_ERROR;
-    }
-
-    return ngx_queues_http_add_header(r, "x-amz-retry-after", &delay);
 }
 
 
