@@ -1,0 +1,18 @@
+#!/usr/bin/perl
+
+# The Python package's option propagate. t/interop/telemetry.t uses it with OpenTelemetry.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Packages qw/unittest_ok $PYTHON/;
+use NgxQueues::Server;
+
+my $server = NgxQueues::Server->new;
+
+unittest_ok($server, $PYTHON, 'propagation');
+
+$server->finish;
+done_testing;
