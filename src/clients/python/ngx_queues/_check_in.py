@@ -5,9 +5,9 @@ import json
 import os
 import re
 import socket
-import time
 from collections.abc import Callable
 
+from . import _time as time
 from ._errors import QueuesError, log
 from ._http import Json
 from ._loop import Callback, Loop

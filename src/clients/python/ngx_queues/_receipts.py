@@ -1,8 +1,8 @@
 """Sends the heartbeats and reports of the jobs that a worker holds."""
 
 import functools
-import time
 
+from . import _time as time
 from ._errors import QueuesError, is_outage
 from ._http import Client, Json
 from ._lease import Lease, report_body

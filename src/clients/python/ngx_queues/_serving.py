@@ -10,7 +10,7 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from typing import TYPE_CHECKING
 
-from . import _django
+from . import _django, _time as time
 from ._dispatcher import Dispatcher
 from ._errors import log
 from ._handlers import Call, Job, Policy
@@ -47,8 +47,7 @@ async def serve(worker: "Worker", loop: Loop, policies: dict[str, Policy],
         except asyncio.CancelledError as error:
             worker._stop_or_hurry()
             cancellation = error
-    if tasks:
-        await asyncio.wait(tasks, timeout=LAST_TASKS_SECONDS)
+    await time.wait_for_tasks(tasks, LAST_TASKS_SECONDS)
     ended.result()
     if cancellation:
         raise cancellation

@@ -1,9 +1,9 @@
 """A place for one running job: its deadline, its interruption and its end."""
 
 import math
-import time
 from typing import NamedTuple, Protocol
 
+from . import _time as time
 from ._errors import log
 from ._handlers import Job
 from ._lease import Lease

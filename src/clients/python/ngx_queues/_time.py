@@ -1,0 +1,47 @@
+"""The package's clock, which an application's test cannot stop.
+
+freezegun replaces the functions of the module time, also where they were
+imported by name. With those, no deadline or asyncio timer would ever pass.
+"""
+
+import importlib.machinery
+import importlib.util
+import inspect
+import time as _shared
+from collections.abc import Callable, Collection
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    import asyncio
+
+TASK_CHECK_SECONDS = 0.01
+
+# A second instance of the module has the real functions, even if the package
+# is first imported within such a test. clock_gettime() is missing on Windows.
+_spec = importlib.machinery.BuiltinImporter.find_spec("time")
+assert _spec
+_private = importlib.util.module_from_spec(_spec)
+
+monotonic: Callable[[], float] = _private.monotonic
+time: Callable[[], float] = _private.time
+
+
+def sleep(seconds: float) -> None:
+    _shared.sleep(seconds)  # gevent replaces it
+
+
+async def asleep(seconds: float) -> None:
+    import asyncio
+
+    if inspect.isbuiltin(_shared.monotonic):
+        await asyncio.sleep(seconds)
+    else:
+        await asyncio.to_thread(sleep, seconds)
+
+
+async def wait_for_tasks(tasks: "Collection[asyncio.Task[Any]]",
+                         seconds: float) -> None:
+    """Like asyncio.wait() with a timeout."""
+    deadline = monotonic() + seconds
+    while monotonic() < deadline and not all(task.done() for task in tasks):
+        await asleep(TASK_CHECK_SECONDS)
