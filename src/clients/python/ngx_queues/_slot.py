@@ -243,7 +243,7 @@ class Slot:
         try:
             self.executor.start(lease.job)
         except RecursionError as error:  # json nests deeper than pickle
-            lease.fail(error)
+            lease.fail(error.with_traceback(None))
         except OSError:  # the child died while it was idle
             self.close()
         else:
