@@ -71,9 +71,10 @@ class Waits(unittest.TestCase):
             JobError, lambda: self.queue.result(id, timeout_seconds=1))
 
     def test_aresult(self):
+        """It pauses only between polls, which take two seconds."""
         id = self.queue.send("job")["message_id"]
         self.assert_fails_after_a_second(JobError, lambda: asyncio.run(
-            self.queue.aresult(id, timeout_seconds=1)))
+            self.queue.aresult(id, timeout_seconds=3)))
 
     def test_aresult_without_a_broker(self):
         self.assert_fails_after_a_second(QueuesError, lambda: asyncio.run(
