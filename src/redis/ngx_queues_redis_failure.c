@@ -6,7 +6,7 @@
  * It is logged seldom, and the pause between attempts grows with its duration.
  */
 
-#include "ngx_queues_redis_link.h"
+#include "ngx_queues_redis_shard.h"
 
 
 /* seconds between two lines in the log about the same failure, or refusal */
@@ -18,6 +18,9 @@
 
 /* seconds; discovery connects successfully between two useless replies */
 #define NGX_QUEUES_REDIS_CAUSE_AGE           5
+
+/* ms; the connections of a shard break one after the other */
+#define NGX_QUEUES_REDIS_SAME_OUTAGE         1000
 
 
 ngx_uint_t
@@ -156,4 +159,28 @@ ngx_queues_redis_link_hurry(ngx_queues_redis_link_t *l)
         ngx_del_timer(&l->retry);
         ngx_add_timer(&l->retry, 1);
     }
+}
+
+
+/*
+ * An outage begins when a working connection breaks, which every worker of
+ * every node sees at the same time.  Failed attempts to connect do not count.
+ */
+
+void
+ngx_queues_redis_outage_begin(ngx_queues_redis_shard_t *shard)
+{
+    if (shard->outage.began
+        && ngx_current_msec - shard->outage.began
+           < NGX_QUEUES_REDIS_SAME_OUTAGE)
+    {
+        return;
+    }
+
+    shard->outage.began = ngx_current_msec;
+    shard->outage.calm = shard->failed ? ngx_current_msec - shard->failed
+                                       : NGX_TIMER_INFINITE;
+    shard->failed = ngx_current_msec;
+
+    ngx_queues_stat_node->outage = shard->outage;
 }

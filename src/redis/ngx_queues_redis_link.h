@@ -251,8 +251,7 @@ u_char *ngx_queues_redis_link_cause(ngx_queues_redis_link_t *l);
 ngx_msec_t ngx_queues_redis_link_refusal_delay(ngx_queues_redis_link_t *l);
 /* Ends that pause, as the cause may have been corrected.  Accepts NULL. */
 void ngx_queues_redis_link_hurry(ngx_queues_redis_link_t *l);
-
-/* _outage.c: a working connection for calls has broken */
+/* Records that a working connection for calls has broken. */
 void ngx_queues_redis_outage_begin(ngx_queues_redis_shard_t *shard);
 
 /* _io.c: bytes */

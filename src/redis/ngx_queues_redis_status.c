@@ -68,6 +68,23 @@ ngx_queues_redis_fails_over(void)
 }
 
 
+ngx_queues_stat_outage_t
+ngx_queues_redis_outage(ngx_str_t *key)
+{
+    ngx_queues_redis_shard_t  *shard;
+
+    shard = ngx_queues_redis_owner(ngx_queues_redis_map_slot(key));
+
+    if (shard && (shard->outage.began || shard->commands.link->made)) {
+        return shard->outage;
+    }
+
+    /* the worker has started during the outage, as after a reload */
+
+    return ngx_queues_stat_node->outage;
+}
+
+
 ngx_uint_t
 ngx_queues_redis_blocked(ngx_str_t *key)
 {

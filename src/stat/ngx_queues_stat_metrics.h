@@ -267,7 +267,7 @@ typedef struct {
 } ngx_queues_stat_volume_t;
 
 
-/* of Redis, see src/redis/ngx_queues_redis_outage.c */
+/* of Redis, see ngx_queues_redis_outage_begin() */
 typedef struct {
     ngx_msec_t                    began;            /* 0: there was none */
     ngx_msec_t                    calm;             /* ms without a break or a

@@ -13,12 +13,12 @@
 
 
 /* ms; the SDKs accept no longer delay */
-#define NGX_QUEUES_SQS_DELAY   5000
-#define NGX_QUEUES_SQS_PERIOD  (2 * NGX_QUEUES_SQS_DELAY)
+#define NGX_QUEUES_SQS_OUTAGE_DELAY   5000
+#define NGX_QUEUES_SQS_OUTAGE_PERIOD  (2 * NGX_QUEUES_SQS_OUTAGE_DELAY)
 
 /* ms after a failure until the last delay that it has caused is over */
-#define NGX_QUEUES_SQS_SETTLED                                                \
-    (NGX_QUEUES_SQS_PERIOD + NGX_QUEUES_SQS_DELAY + 1000)
+#define NGX_QUEUES_SQS_OUTAGE_SETTLED                                         \
+    (NGX_QUEUES_SQS_OUTAGE_PERIOD + NGX_QUEUES_SQS_OUTAGE_DELAY + 1000)
 
 
 static ngx_uint_t ngx_queues_sqs_has_two_attempts(ngx_http_request_t *r);
@@ -31,12 +31,13 @@ ngx_queues_sqs_outage(ngx_queues_api_t *api)
 
     ngx_queues_stat_outage_t  outage;
 
-    static ngx_str_t  delay = ngx_string(ngx_value(NGX_QUEUES_SQS_DELAY));
+    static ngx_str_t  delay =
+        ngx_string(ngx_value(NGX_QUEUES_SQS_OUTAGE_DELAY));
 
     outage = ngx_queues_redis_outage(&api->root);
 
     if (outage.began == 0
-        || ngx_current_msec - outage.began >= NGX_QUEUES_SQS_PERIOD)
+        || ngx_current_msec - outage.began >= NGX_QUEUES_SQS_OUTAGE_PERIOD)
     {
         return NGX_OK;
     }
@@ -44,7 +45,7 @@ ngx_queues_sqs_outage(ngx_queues_api_t *api)
     /* in these cases, a send can give up within the period */
 
     if ((api->route->flags & NGX_QUEUES_API_ACKNOWLEDGES)
-        && (outage.calm < NGX_QUEUES_SQS_SETTLED
+        && (outage.calm < NGX_QUEUES_SQS_OUTAGE_SETTLED
             || ngx_queues_sqs_has_two_attempts(r)))
     {
         return NGX_OK;
@@ -52,7 +53,7 @@ ngx_queues_sqs_outage(ngx_queues_api_t *api)
 
     /* the SDK for JavaScript obeys the first of the two headers */
 
-    api->retry_after = NGX_QUEUES_SQS_DELAY / 1000;
+    api->retry_after = NGX_QUEUES_SQS_OUTAGE_DELAY / 1000;
 
     return ngx_queues_http_add_header(r, "x-amz-retry-after", &delay);
 }
