@@ -55,6 +55,23 @@ class OutsideALoop(WithQueue, unittest.TestCase):
         self.worker({"job": handler}).drain()
         self.assertEqual(self.state(id), ("acknowledged", 1))
 
+    def test_drain_ends_its_tasks_while_sleep_is_mocked(self):
+        async def clean_up():
+            try:
+                await asyncio.Future()
+            finally:
+                for _ in range(10):
+                    await real_sleep(0)
+
+        async def handler(job):
+            tasks.append(asyncio.create_task(clean_up()))
+
+        real_sleep, tasks = asyncio.sleep, []
+        self.send()
+        with mock.patch("asyncio.sleep") as sleep:
+            self.worker({"job": handler}).drain()
+        self.assertEqual((tasks[0].done(), sleep.call_count), (True, 0))
+
     def test_the_end_of_a_loop_returns_its_jobs(self):
         async def hang(job):
             started.set()

@@ -33,7 +33,7 @@ def sleep(seconds: float) -> None:
 async def asleep(seconds: float) -> None:
     import asyncio
 
-    if inspect.isbuiltin(_shared.monotonic):
+    if _asyncio_timers_work():
         await asyncio.sleep(seconds)
     else:
         await asyncio.to_thread(sleep, seconds)
@@ -42,6 +42,16 @@ async def asleep(seconds: float) -> None:
 async def wait_for_tasks(tasks: "Collection[asyncio.Task[Any]]",
                          seconds: float) -> None:
     """Like asyncio.wait() with a timeout."""
+    import asyncio
+
+    if tasks and _asyncio_timers_work():
+        # A test may have mocked asyncio.sleep(), which then lets no task run.
+        await asyncio.wait(tasks, timeout=seconds)
+        return
     deadline = monotonic() + seconds
     while monotonic() < deadline and not all(task.done() for task in tasks):
         await asleep(TASK_CHECK_SECONDS)
+
+
+def _asyncio_timers_work() -> bool:
+    return inspect.isbuiltin(_shared.monotonic)
