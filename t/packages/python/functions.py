@@ -224,6 +224,15 @@ class Functions(WithQueue, unittest.TestCase):
             Queue("q", retry_seconds=3).send("job")
         self.assertEqual(clock.monotonic(), 3)
 
+    def test_a_mocked_sleep_skips_the_retries(self):
+        with (mock.patch("ngx_queues._http.Exchange",
+                         side_effect=QueuesError("no response")),
+              mock.patch("time.sleep", side_effect=[None] * 50) as sleep,
+              self.assertRaises(QueuesError)):
+            Queue("q", retry_seconds=60).send("job")
+        self.assertAlmostEqual(
+            sum(call.args[0] for call in sleep.call_args_list), 60)
+
     def test_only_a_running_worker_needs_unix(self):
         process = subprocess.run([sys.executable, "-c", f"""if True:
             import os, select, signal, sys
