@@ -129,9 +129,10 @@ class Package(unittest.TestCase):
                          side_effect=QueuesError("no response")),
               mock.patch("ngx_queues._http.time") as clock,
               self.assertRaises(QueuesError)):
-            clock.monotonic = lambda: clock.sleep.call_count
+            clock.monotonic = lambda: sum(
+                call.args[0] for call in clock.sleep.call_args_list)
             self.queue.result(self.queue.name, timeout_seconds=60)
-        self.assertEqual(clock.monotonic(), 60)
+        self.assertAlmostEqual(clock.monotonic(), 60, delta=1)
 
 
 class Stacks(unittest.TestCase):
