@@ -103,9 +103,10 @@ subtest 'a stalled Redis runs the first attempt hours late' => sub {
     post_after($HOUR, $_) for qw/on off on/;
     is(scalar $spool->unsent($_), 3, "'$_': all are spooled") for @FOLDERS;
 
-    $spool->kill;
+    $spool->freeze;
     $redis->cont;
     ok(wait_for(sub { tickets($redis) == $slots + @FOLDERS }), 'Redis runs the first ones');
+    $spool->kill;
 
     start();
     all_have('on off on', 'none is lost or doubled');

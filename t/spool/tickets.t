@@ -111,9 +111,10 @@ subtest 'a lost reply' => sub {
     $redis->stop;
     post_concurrently('once', @FOLDERS);
     is(scalar $spool->unsent($_), 1, "'$_': a stalled Redis leaves a file") for @FOLDERS;
-    $spool->kill;
+    $spool->freeze;
     $redis->cont;
     ok(wait_for(sub { tickets($redis) == $slots + @FOLDERS }), 'and runs the first attempts late');
+    $spool->kill;
 
     $clock->advance(7 * $DAY - 600);
     $redis->command('FCALL', $redis->load_library . '_maintain', 1, 'ngxq:{acme/shop}', 'test', 1);

@@ -26,6 +26,7 @@ use parent 'NgxQueues::Server';
 
 use NgxQueues::Findings ();
 use NgxQueues::Metrics;
+use NgxQueues::Process 'slurp';
 use NgxQueues::Queue;
 use NgxQueues::Wait;
 
@@ -145,6 +146,19 @@ sub wait_for_connections {
     return wait_for {
         $metrics->value('queues_redis_links{kind="commands"}') >= $self->{workers}
     } 60;
+}
+
+# Stops the workers, but keeps their connections open. After a kill, a Redis that
+# still had a reply to write would drop the connection with its unread commands.
+
+sub freeze {
+    my ($self) = @_;
+
+    my @workers = $self->worker_pids;
+
+    CORE::kill STOP => @workers;
+
+    return wait_for { !grep { slurp("/proc/$_/stat") !~ /\) T / } @workers };
 }
 
 sub bodies {
