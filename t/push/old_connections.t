@@ -147,6 +147,31 @@ subtest 'a close during the probation' => sub {
     }
 };
 
+# Some servers send this at their idle limit, and it can cross the request.
+
+subtest 'a 408 response' => sub {
+    my %timeout = (status => 408, headers => [Connection => 'close'], end => 'close');
+
+    for my $case (
+        ['during the probation', 5, 1.99, 'delivered', '1 1 2', {}],
+        ['to the resent request too', 5, 0, 'http 408', '1 1 2', \%timeout],
+        ['after the probation', 5, 2, 'http 408', '1 1', {}],
+        ['on a recent connection', 3.99, 0, 'http 408', '1 1', {}],
+    ) {
+        my ($name, $idle, $seconds, $outcome, $connections, $next) = @$case;
+        my $s = idle_for($idle);
+
+        $s->on({ %timeout, hold => 'request' }, $next);
+        $s->send('x');
+        $s->wait(2);
+        $p->elapse($seconds);
+        $s->endpoint->release('request');
+        is(outcome($s), $outcome, $name);
+        is(connections($s), $connections, "$name: the requests");
+        $s->delete;
+    }
+};
+
 subtest 'a failed attempt' => sub {
     for my $case (
         ['after the probation: close', 5, 2, 'close'],

@@ -333,6 +333,7 @@ ngx_int_t ngx_queues_push_pool_match(ngx_queues_push_kept_t *kept,
     ngx_queues_push_attempt_t *a);
 void ngx_queues_push_pool_find(ngx_queues_push_attempt_t *a);
 ngx_connection_t *ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a);
+ngx_uint_t ngx_queues_push_pool_on_probation(ngx_queues_push_attempt_t *a);
 void ngx_queues_push_pool_release(ngx_queues_push_attempt_t *a);
 
 

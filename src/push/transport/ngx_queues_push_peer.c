@@ -369,7 +369,7 @@ ngx_queues_push_peer_may_resend(ngx_queues_push_attempt_t *a)
     }
 
     if (a->state < NGX_QUEUES_PUSH_READ
-        || ngx_current_msec - a->taken < a->probation)
+        || ngx_queues_push_pool_on_probation(a))
     {
         return 1;
     }

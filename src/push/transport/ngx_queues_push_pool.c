@@ -209,6 +209,13 @@ ngx_queues_push_pool_set_probation(ngx_queues_push_kept_t *kept,
 }
 
 
+ngx_uint_t
+ngx_queues_push_pool_on_probation(ngx_queues_push_attempt_t *a)
+{
+    return a->reused && ngx_current_msec - a->taken < a->probation;
+}
+
+
 ngx_connection_t *
 ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a)
 {

@@ -11,6 +11,7 @@ static void ngx_queues_push_upstream_init(ngx_queues_push_attempt_t *a);
 static ngx_int_t ngx_queues_push_upstream_create_request(ngx_http_request_t *r);
 static ngx_int_t ngx_queues_push_upstream_output(void *data, ngx_chain_t *in);
 static ngx_int_t ngx_queues_push_upstream_process(ngx_http_request_t *r);
+static ngx_uint_t ngx_queues_push_upstream_is_408(ngx_buf_t *b);
 static void ngx_queues_push_upstream_finalize(ngx_http_request_t *r,
     ngx_int_t rc);
 
@@ -82,6 +83,7 @@ ngx_queues_push_upstream_init(ngx_queues_push_attempt_t *a)
 
     conf->next_upstream = NGX_HTTP_UPSTREAM_FT_ERROR
                           |NGX_HTTP_UPSTREAM_FT_TIMEOUT
+                          |NGX_HTTP_UPSTREAM_FT_INVALID_HEADER
                           |NGX_HTTP_UPSTREAM_FT_NON_IDEMPOTENT;
 
     /* nginx verifies names only; addresses are verified before the output */
@@ -195,6 +197,15 @@ ngx_queues_push_upstream_process(ngx_http_request_t *r)
         return NGX_HTTP_UPSTREAM_INVALID_HEADER;
     }
 
+    /* some servers send 408 at their idle limit, so it counts as a close */
+
+    if (a->response.raw == 0
+        && ngx_queues_push_pool_on_probation(a)
+        && ngx_queues_push_upstream_is_408(&u->buffer))
+    {
+        return NGX_HTTP_UPSTREAM_INVALID_HEADER;
+    }
+
     a->response.raw = (size_t) u->state->bytes_received;
 
     rc = ngx_queues_push_response_parse(a, &reason);
@@ -220,6 +231,19 @@ ngx_queues_push_upstream_process(ngx_http_request_t *r)
     }
 
     return NGX_ERROR;
+}
+
+
+static ngx_uint_t
+ngx_queues_push_upstream_is_408(ngx_buf_t *b)
+{
+    size_t  len;
+
+    len = sizeof("HTTP/1.1 408") - 1;
+
+    return (size_t) (b->last - b->pos) >= len
+           && (ngx_memcmp(b->pos, "HTTP/1.1 408", len) == 0
+               || ngx_memcmp(b->pos, "HTTP/1.0 408", len) == 0);
 }
 
 
