@@ -8,6 +8,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Process 'slurp';
 use NgxQueues::StoppedPush;
 use NgxQueues::Wait;
 
@@ -106,6 +107,52 @@ subtest 'a server with one slot' => sub {
     }
 
     is(outcome($s), 'delivered', 'gets it back for the connections that wait');
+};
+
+# Sends an event, and waits until its handshake has begun but is unread.
+
+sub send_until_stalled {
+    my ($s) = @_;
+
+    my $port = sprintf '%04X', $s->endpoint->port;
+
+    $s->send('x');
+
+    return wait_for { slurp('/proc/net/tcp') =~ /: \w+:$port \S+ 01 \w+:0*[1-9A-F]/ };
+}
+
+subtest 'a server with one slot and several names' => sub {
+    my $bystander = idle_for(0);
+    my $first = idle_for(5, endpoint => { slots => 1 });
+    my ($second, $third) = map {
+        $p->subscribe(endpoint => $first->endpoint, host => "h$_.example.com", timeoutSeconds => $_)
+    } 2, 15;
+
+    send_until_stalled($second);
+    $p->elapse(0.5);
+    is(outcome($second), 'delivered', 'gets it back after a quarter of the timeout');
+
+    send_until_stalled($third);
+    $p->elapse(1) for 1 .. 3;
+    is($p->kept($first), 2, 'a recent connection stays');
+    $p->elapse(1);
+    is(outcome($third), 'delivered', 'until it is old');
+    is($p->kept($bystander), 1, 'another server keeps its connection');
+    $_->delete for $second, $third;
+};
+
+subtest 'a stalled handshake with a server of many names' => sub {
+    my $endpoint = $p->another_endpoint(slots => 3);
+    my ($s, @others) = map { $p->subscribe(endpoint => $endpoint, host => "h$_.example.com") } 1 .. 4;
+
+    $p->deliver($_) for @others;
+    $p->elapse(5);
+    send_until_stalled($s);
+    $p->elapse(1);
+    is(outcome($s), 'delivered', 'continues after a second');
+    $p->elapse(5);
+    is($p->kept($s), 3, 'and closes only one connection');
+    $s->delete;
 };
 
 subtest 'a new address' => sub {

@@ -165,6 +165,7 @@ struct ngx_queues_push_attempt_s {
     ngx_event_t                    turn;     /* begins it, offers it an idle
                                                 connection, and calls done */
     ngx_event_t                    deadline;
+    ngx_event_t                    stall;    /* of a TLS handshake */
     ngx_msec_t                     started;
     ngx_str_t                      error_message;
 
@@ -335,6 +336,7 @@ void ngx_queues_push_pool_find(ngx_queues_push_attempt_t *a);
 ngx_connection_t *ngx_queues_push_pool_take(ngx_queues_push_attempt_t *a);
 ngx_uint_t ngx_queues_push_pool_on_probation(ngx_queues_push_attempt_t *a);
 void ngx_queues_push_pool_release(ngx_queues_push_attempt_t *a);
+void ngx_queues_push_pool_close_old(ngx_addr_t *addr);
 
 
 #pragma GCC visibility pop

@@ -11,6 +11,9 @@
 #define NGX_QUEUES_PUSH_LIMIT_MIN  250
 #define NGX_QUEUES_PUSH_LIMIT_MAX  5000
 
+/* ms until a handshake is stalled, but at most a quarter of the timeout */
+#define NGX_QUEUES_PUSH_STALL      1000
+
 
 static ngx_int_t ngx_queues_push_peer_get(ngx_peer_connection_t *pc,
     void *data);
@@ -18,6 +21,8 @@ static ngx_int_t ngx_queues_push_peer_connect(ngx_queues_push_attempt_t *a,
     ngx_peer_connection_t *pc);
 static ngx_msec_t ngx_queues_push_peer_timeout(ngx_queues_push_attempt_t *a);
 static ngx_uint_t ngx_queues_push_peer_has_route(ngx_addr_t *addr);
+static void ngx_queues_push_peer_add_stall_timer(ngx_queues_push_attempt_t *a);
+static void ngx_queues_push_peer_stall_handler(ngx_event_t *ev);
 static void ngx_queues_push_peer_intercept(ngx_http_request_t *r);
 static void ngx_queues_push_peer_handler(ngx_event_t *ev);
 static void ngx_queues_push_peer_free(ngx_peer_connection_t *pc, void *data,
@@ -112,6 +117,13 @@ ngx_queues_push_peer_connect(ngx_queues_push_attempt_t *a,
         a->connection = pc->connection;
         (void) ngx_tcp_nodelay(a->connection);
 
+        if (u->ssl) {
+            ngx_queues_net_event_init(&a->stall,
+                                      ngx_queues_push_peer_stall_handler, a,
+                                      &a->log);
+            ngx_queues_push_peer_add_stall_timer(a);
+        }
+
         return (rc == NGX_OK) ? NGX_DONE : NGX_AGAIN;
     }
 
@@ -167,6 +179,38 @@ ngx_queues_push_peer_has_route(ngx_addr_t *addr)
     (void) ngx_close_socket(s);
 
     return rc == 0;
+}
+
+
+static void
+ngx_queues_push_peer_add_stall_timer(ngx_queues_push_attempt_t *a)
+{
+    ngx_add_timer(&a->stall,
+                  ngx_min(NGX_QUEUES_PUSH_STALL, a->request.timeout / 4));
+}
+
+
+/*
+ * A server with few slots does not start the handshake while this worker's idle
+ * connections for its other host names occupy them.
+ */
+
+static void
+ngx_queues_push_peer_stall_handler(ngx_event_t *ev)
+{
+    ngx_queues_push_attempt_t *a = ev->data;
+
+    if (a->state >= NGX_QUEUES_PUSH_SEND) {
+        return;
+    }
+
+    /* in the wait list, the delay is this worker's own */
+
+    if (a->waiters == NULL) {
+        ngx_queues_push_pool_close_old(&a->addrs[a->current]);
+    }
+
+    ngx_queues_push_peer_add_stall_timer(a);
 }
 
 
@@ -256,6 +300,7 @@ ngx_queues_push_peer_free(ngx_peer_connection_t *pc, void *data,
     ngx_queues_push_attempt_t *a = data;
 
     ngx_queues_push_wait_remove(a);
+    ngx_queues_net_event_cancel(&a->stall);
 
     if (!a->ended) {
         ngx_queues_push_peer_failed(a);

@@ -24,6 +24,7 @@
 
 static ngx_queues_push_bucket_t *ngx_queues_push_pool_bucket(
     ngx_queues_push_attempt_t *a);
+static ngx_queue_t *ngx_queues_push_pool_by_address(ngx_addr_t *addr);
 static ngx_int_t ngx_queues_push_pool_set_probation(
     ngx_queues_push_kept_t *kept, ngx_queues_push_attempt_t *a);
 static ngx_int_t ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a);
@@ -81,6 +82,7 @@ ngx_queues_push_pool_init(ngx_cycle_t *cycle)
     for (i = 0; i < NGX_QUEUES_PUSH_BUCKETS; i++) {
         ngx_queue_init(&ngx_queues_push_pool_buckets[i].idle);
         ngx_queue_init(&ngx_queues_push_pool_buckets[i].busy);
+        ngx_queue_init(&ngx_queues_push_pool_buckets[i].by_address);
     }
 
     files = ngx_queues_push_max_files();
@@ -153,6 +155,47 @@ ngx_queues_push_pool_bucket(ngx_queues_push_attempt_t *a)
     hash = ngx_hash_key(a->host.data, a->host.len) + a->request.endpoint->port;
 
     return &ngx_queues_push_pool_buckets[hash % NGX_QUEUES_PUSH_BUCKETS];
+}
+
+
+static ngx_queue_t *
+ngx_queues_push_pool_by_address(ngx_addr_t *addr)
+{
+    ngx_uint_t  i;
+
+    i = ngx_hash_key(addr->name.data, addr->name.len) % NGX_QUEUES_PUSH_BUCKETS;
+
+    return &ngx_queues_push_pool_buckets[i].by_address;
+}
+
+
+/* only one, because many host names can share the address of a large server */
+
+void
+ngx_queues_push_pool_close_old(ngx_addr_t *addr)
+{
+    ngx_queue_t             *list, *q;
+    ngx_queues_push_kept_t  *kept;
+
+    list = ngx_queues_push_pool_by_address(addr);
+
+    for (q = ngx_queue_last(list);
+         q != ngx_queue_sentinel(list);
+         q = ngx_queue_prev(q))
+    {
+        kept = ngx_queue_data(q, ngx_queues_push_kept_t, address_link);
+
+        if (ngx_cmp_sockaddr(&kept->sockaddr.sockaddr, kept->socklen,
+                             addr->sockaddr, addr->socklen, 1)
+            == NGX_OK)
+        {
+            if (ngx_queues_push_pool_is_old(kept)) {
+                ngx_queues_push_pool_close(kept);
+            }
+
+            return;
+        }
+    }
 }
 
 
@@ -320,6 +363,7 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
 
     ngx_queue_insert_head(&ngx_queues_push_pool, &kept->queue);
     ngx_queue_insert_head(&kept->bucket->idle, &kept->bucket_link);
+    ngx_queue_insert_head(kept->by_address, &kept->address_link);
     ngx_queues_push_pool_n++;
 
     kept->idle_since = ngx_current_msec;
@@ -407,6 +451,7 @@ ngx_queues_push_pool_create(ngx_queues_push_attempt_t *a)
     kept->host.len = a->host.len;
     kept->port = a->request.endpoint->port;
     kept->bucket = ngx_queues_push_pool_bucket(a);
+    kept->by_address = ngx_queues_push_pool_by_address(addr);
     kept->connection = c;
     kept->opened = a->started;
     kept->socklen = addr->socklen;
@@ -475,6 +520,7 @@ ngx_queues_push_pool_remove(ngx_queues_push_kept_t *kept)
 {
     ngx_queue_remove(&kept->queue);
     ngx_queue_remove(&kept->bucket_link);
+    ngx_queue_remove(&kept->address_link);
     ngx_queues_push_pool_n--;
 }
 

@@ -8,11 +8,12 @@
 #include "ngx_queues_push_client.h"
 
 
-/* the connections to the hosts and ports that have the same hash */
+/* the connections whose host and port, or whose address, have the same hash */
 
 typedef struct {
     ngx_queue_t                idle;         /* the newest one is first */
     ngx_queue_t                busy;         /* attempts, also connecting */
+    ngx_queue_t                by_address;   /* idle, the newest one first */
 } ngx_queues_push_bucket_t;
 
 
@@ -21,7 +22,9 @@ typedef struct {
 struct ngx_queues_push_kept_s {
     ngx_queue_t                queue;
     ngx_queue_t                bucket_link;
+    ngx_queue_t                address_link;
     ngx_queues_push_bucket_t  *bucket;
+    ngx_queue_t               *by_address;
     ngx_connection_t          *connection;
     ngx_str_t                  host;
     ngx_uint_t                 port;
