@@ -15,6 +15,7 @@
 #define _NGX_QUEUES_STAT_METRICS_H_INCLUDED_
 #define ngx_queues_stat_add(counter, n)
 #define NGX_QUEUES_STAT_NCOPY_OUTCOMES  3
+typedef int  ngx_queues_stat_outage_t;
 
 #include "../../src/redis/ngx_queues_redis_reply.c"
 #include "../../src/redis/ngx_queues_redis_error.c"
