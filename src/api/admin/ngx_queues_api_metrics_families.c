@@ -93,7 +93,7 @@ const ngx_queues_api_family_t
     /* See [Archives](docs/webhooks/replay.md). */
     ngx_queues_family(COPIES, counter,
         "queues_enqueue_copies_total", "outcome",
-        "Copies for an archive: `stored`, `skipped` (to save memory) or "
+        "Copies for an archive: `stored`, `skipped` (to save space) or "
         "`failed`."),
 
     /* See [Reports](docs/reference/queues-api.md#reports). */
