@@ -87,7 +87,11 @@ class Job {
 
   async remove() {
     if (this.#messageId.startsWith("repeat:")) throw new Error(`job ${this.id} belongs to a job scheduler; call removeJobScheduler()`)
-    if (!await this.#store.remove(() => this.#lookUp())) throw new Error(`job ${this.id} is running, and cannot be removed`)
+    const lookUp = async () => {
+      const keyed = this.opts.jobId && await this.#store.findUnreceived(this.opts.jobId)
+      return keyed?.messageId === this.#messageId ? keyed : this.#lookUp()
+    }
+    if (!await this.#store.remove(lookUp)) throw new Error(`job ${this.id} is running, and cannot be removed`)
   }
 
   async retry(state = "failed") {
