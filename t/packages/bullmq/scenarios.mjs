@@ -260,6 +260,15 @@ const SCENARIOS = [{
   },
   expected: [[undefined, undefined, "unknown", 1, false], 1],
 })), {
+  title: "a scheduler's id can be a number",
+  async run({ queue }) {
+    await queue.upsertJobScheduler(0, YEARLY)
+    await queue.upsertJobScheduler("5", YEARLY)
+    const { key, name } = await queue.getJobScheduler(0)
+    return [String(key), name, await queue.removeJobScheduler(5), await queue.removeJobScheduler(5), await keysOf(queue)]
+  },
+  expected: ["0", "0", true, false, ["0"]],
+}, {
   title: "a scheduler's id can be empty",
   async run({ queue }) {
     await queue.upsertJobScheduler("", YEARLY, { name: "a" })
