@@ -103,6 +103,12 @@ class Waits(unittest.TestCase):
         Worker(self.queue, {"job": handler}).drain()
         self.assertEqual(self.queue.result(id), [1_577_836_800, 2020])
 
+    def test_a_job_without_a_handler_ages_with_the_frozen_clock(self):
+        id = self.queue.send("unknown", attempts=1)["message_id"]
+        with freeze_time("2100-01-01"), self.assertRaises(LookupError):
+            Worker(self.queue, {"job": wait_forever}).drain()
+        self.assertEqual(self.queue.get(id)["state"], "deadLettered")
+
 
 def wait_forever(job):
     time.sleep(3600)

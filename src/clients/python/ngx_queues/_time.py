@@ -23,7 +23,10 @@ assert _spec
 _private = importlib.util.module_from_spec(_spec)
 
 monotonic: Callable[[], float] = _private.monotonic
-time: Callable[[], float] = _private.time
+
+
+def time() -> float:
+    return _shared.time()  # no wait depends on it, so a test may age a job
 
 
 def sleep(seconds: float) -> None:
