@@ -7,11 +7,15 @@
 
 import { createHash } from "node:crypto"
 import { createRequire } from "node:module"
-import { Queue } from "bullmq"
 
 /** @import { Job } from "bullmq-original" */
 /** @typedef {{ key: string, name: string, id?: string, pattern?: string, every?: number | string, tz?: string }} Scheduler */
 
+const bullmq = await import("bullmq").catch((cause) => {
+  if (cause.code !== "ERR_MODULE_NOT_FOUND") throw cause
+  throw new Error(`bullmq is not installed for ${process.argv[1]}, as in the root of a pnpm workspace; `
+    + "copy this script into a package that depends on bullmq, and run it there", { cause })
+})
 // With pnpm, only the switch can load the original.
 const requireInSwitch = createRequire(createRequire(import.meta.url).resolve("bullmq"))
 
@@ -34,10 +38,10 @@ function connectionTo(url) {
 const [name, prefix = "bull"] = process.argv.slice(2)
 const options = { connection: connectionTo(process.env.REDIS_URL ?? ""), prefix }
 if (!name) throw new Error("pass the queue's name")
-if (!("settings" in await import("bullmq"))) throw new Error("install the switch first")
+if (!("settings" in bullmq)) throw new Error("install the switch first")
 /** @type {typeof import("bullmq-original")} */
 const { Queue: OldQueue } = requireInSwitch("bullmq-original")
-const [old, queue] = [new OldQueue(name, options), new Queue(name, options)]
+const [old, queue] = [new OldQueue(name, options), new bullmq.Queue(name, options)]
 const redis = await (old.client ?? old.backend.client)
 
 /** @param {string} problem */

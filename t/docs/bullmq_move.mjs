@@ -1,7 +1,7 @@
 // docs/examples/bullmq-move.mjs, in an application that has the switch over BullMQ 5 or 6. adoption.t runs this file.
 
 import assert from "node:assert/strict"
-import { exec } from "node:child_process"
+import { exec, spawnSync } from "node:child_process"
 import { cpSync, symlinkSync } from "node:fs"
 import { dirname } from "node:path"
 import { describe, it } from "node:test"
@@ -18,6 +18,14 @@ async function abandonNext({ queue, work }, { isLocked }) {
   const job = await work(null, { lockDuration: HOUR }).getNextJob("token")
   if (!isLocked) await (await redisOf(queue)).del(`${queue.toKey(job.id)}:lock`)
 }
+
+it("in a folder without bullmq, the error says where to run the script", () => {
+  const cwd = `${process.env.TMPDIR}/workspace`
+  cpSync(example("bullmq-move.mjs"), `${cwd}/bullmq-move.mjs`)
+  const { status, stderr } = spawnSync(process.execPath, ["bullmq-move.mjs", "mail"], { cwd, encoding: "utf8" })
+  assert.equal(status, 1)
+  assert.match(stderr, /^Error: bullmq is not installed for \S*workspace.*copy this script into a package that depends on bullmq/m)
+})
 
 for (const [version, folder] of Object.entries(REFERENCES)) {
   const library = require(folder)

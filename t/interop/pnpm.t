@@ -86,6 +86,11 @@ for my $pnpm (qw/pnpm11 pnpm12/) {
     like($sh->('the commands install the switch', block('docs/jobs/migrate.md', qr/pnpm install/)),
          qr/ bullmq\@file:bullmq-switch\b/, 'and list it');
 
+    like($sh->('bullmq-move.mjs fails in the root', <<"END"), qr/^Error: .*into a package/m, 'with the fix');
+cp $top/docs/examples/bullmq-move.mjs .
+! node bullmq-move.mjs mail
+END
+
     like($sh->('bullmq-move.mjs uses changed settings', <<"END"), qr/new queue: 1$/m, 'to move the job');
 sed -i 's|^// module|module|' bullmq-switch/index.js
 pnpm install
