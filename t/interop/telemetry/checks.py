@@ -58,6 +58,7 @@ class WithWorker(unittest.TestCase):
                 stderr=log)
         until(lambda: worker.poll() is not None
               or "finished_at" in self.queue.get(last))
+        self.sentry.may_respond.set()
         worker.terminate()
         status = worker.wait(60)
         self.log = (self.folder / "log").read_text()
@@ -108,9 +109,24 @@ class Events(WithWorker):
         self.assert_events(*[(name, "TimeoutError") for name in names] * 2,
                            ("fail_in_cleanup", None))
 
+    def test_a_slow_sentry_does_not_change_an_outcome(self):
+        """The timeout is shorter than the SDK's wait in a flush."""
+        self.sentry.may_respond.clear()
+        id = self.queue.send("permanent", attempts=2,
+                             timeout_seconds=10)["message_id"]
+        self.work()
+        self.assertEqual(self.queue.get(id)["state"], "deadLettered")
+        self.assert_events(("permanent", "PermanentError"))
+
+    def test_an_error_without_a_text_keeps_its_outcome(self):
+        id = self.queue.send("unprintable", attempts=2)["message_id"]
+        self.work()
+        self.assertEqual(self.queue.get(id)["state"], "deadLettered")
+        self.assert_events(("unprintable", "Unprintable"))
+
     @needs_children
-    def test_a_crash_is_one_event_and_loses_no_other(self):
-        self.send("fail_after_messages", "crash", "keyboard_interrupt", "fail")
+    def test_a_crash_is_one_event_and_an_exit_loses_no_other(self):
+        self.send("crash", "fail_after_messages", "keyboard_interrupt", "fail")
         self.work()
         self.assert_events(
             *[("fail_after_messages", "message")] * 3,

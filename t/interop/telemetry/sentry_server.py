@@ -19,6 +19,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             if json.loads(header)["type"] == "event":
                 self.server.events.append(
                     {**json.loads(item), "connection": self})
+        self.server.may_respond.wait()
         time.sleep(0.05)  # as over a network, later events wait in the SDK
         self.send_response(200)
         self.send_header("Content-Length", "0")
@@ -32,6 +33,8 @@ class SentryServer(http.server.ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.events = []
+        self.may_respond = threading.Event()
+        self.may_respond.set()
         self.dsn = f"http://key@127.0.0.1:{self.server_port}/1"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 

@@ -20,6 +20,11 @@ class Unpicklable(Exception):
         self.lock = threading.Lock()
 
 
+class Unprintable(PermanentError):
+    def __str__(self):
+        return self.missing
+
+
 def job(function):
     async def in_event_loop(job):
         return function()
@@ -60,6 +65,11 @@ def unpicklable():
 @job
 def permanent():
     raise PermanentError("gone")
+
+
+@job
+def unprintable():
+    raise Unprintable
 
 
 @job
