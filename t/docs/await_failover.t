@@ -70,7 +70,9 @@ subtest 'bad input' => sub {
     rejects(qr/"$_" is not .* correct REDIS_DIR/, "REDIS_DIR='$_'", \@DOWN, REDIS_DIR => $_)
         for '', '.', temp_dir() . '/missing', $^X;
     rejects(qr/must not have -p/, 'another address', \@DOWN, REDIS_CLI_OPTIONS => '-p ' . free_port());
-    rejects(qr/--bogus/, 'an unknown option', \@DOWN, REDIS_CLI_OPTIONS => '--bogus');
+    rejects(qr/ends with --user, which needs a value/, 'a missing value', \@DOWN, REDIS_CLI_OPTIONS => '--tls --user');
+    unlike(rejects(qr/word 3 of REDIS_CLI_OPTIONS/, "the option '$_'", \@DOWN, REDIS_CLI_OPTIONS => "--user me $_"),
+           qr/secret/, 'which is not logged') for qw/--pass=secret -asecret secret --stat/, '-r 2';
     unlike(rejects(qr/set REDISCLI_AUTH/, 'a password as an option', \@DOWN, REDIS_CLI_OPTIONS => '-a secret'),
            qr/secret/, 'which is not logged');
 
