@@ -198,13 +198,15 @@ subtest 'a primary without an AOF' => sub {
 
     $promoted->follow(undef);
     like($run->status . $run->log, qr/\A0.*the wait is over: $second is the primary/s, 'until another server is the primary');
+    is(scalar(() = $run->log =~ /do not stop the replicas.*"If a server keeps waiting"/g), 1, 'it names the way out once');
 
     # A long load without keys. Redis replies after every 1,024 commands.
 
     $kept->lose_disk;
     spurt($kept->dir . '/appendonly.aof', "*2\r\n\$3\r\nDEL\r\n\$1\r\na\r\n" x 500_000);
     $kept->start(qw/--key-load-delay 100/);
-    ok(run([ $primary, $kept, $promoted ])->waits(qr/ of $first$/m), 'a replica that is loading counts, even beside a primary');
+    ok(run([ $primary, $kept, $promoted ])->waits(qr/: $second is a primary, but not of $first$/m),
+       'a replica that is loading counts, even beside a primary');
     $kept->kill;
 };
 
