@@ -11,17 +11,24 @@ use NgxQueues::Docs 'block';
 use NgxQueues::GuardedSentinel;
 use NgxQueues::Wait;
 
-my $FORCE = block('docs/operate/availability.md', qr/sentinel failover/);
+# Runs a block of the manual against that server, and returns its output.
 
-# Runs the manual's command on the first sentinel, and returns its reply.
+sub paste {
+    my ($block, $server) = @_;
 
-sub force_failover {
-    my ($redis) = @_;
+    my $port = $server->port;
+    my $script = block('docs/operate/availability.md', $block) =~ s/\bredis-cli\K(?: -p 26379)?/ -p $port/gr;
 
-    my ($command) = $FORCE =~ /\Aredis-cli -p 26379 (.*?)\s*(?:#.*)?$/m or die "unexpected command: $FORCE\n";
+    open my $shell, '-|', 'sh', '-c', "exec 2>&1\n$script" or die "sh: $!\n";
 
-    return ($redis->running_sentinels)[0]->cli(split ' ', $command);
+    my $output = do { local $/ = undef; <$shell> };
+
+    close $shell;
+
+    return $output;
 }
+
+sub force_failover { return paste(qr/sentinel failover/, ($_[0]->running_sentinels)[0]) }
 
 # Sentinel learns a priority from INFO, which it requests every 10 seconds.
 
@@ -95,10 +102,14 @@ subtest 'an empty primary, and no quorum' => sub {
 
     $redis->set_down_after(2000);
     await_sentinel($redis, qr/\+sdown master/);
-    $redis->set_down_after($redis->{down_after});
     ok($run->waits, 'it outlasts the limit');
 
-    like(force_failover($redis), qr/\AOK/, 'SENTINEL FAILOVER needs no quorum');
+    like(force_failover($redis), qr/^OK$/m, 'SENTINEL FAILOVER needs no quorum');
+    await_sentinel($redis, qr/\+switch-master/);
+    $redis->set_down_after($redis->{down_after});
+    wait_for { ($redis->sentinels)[0]->cli(qw/INFO sentinel/) =~ /status=ok/ };
+    is(force_failover($redis), '', 'the command does not replace the new primary');
+
     $redis->start_after($run, $primary);
     $_->start for ($redis->sentinels)[ 1, 2 ];
     $redis->has_every_message;
@@ -142,7 +153,7 @@ sub follow_way_out {
 
     await_sentinel($redis, qr/failover-abort-no-good-slave/);
     ok($run->waits, 'it outlasts the limit');
-    like(force_failover($redis), qr/\ANOGOODSLAVE/, 'SENTINEL FAILOVER fails');
+    like(force_failover($redis), qr/^NOGOODSLAVE/m, 'SENTINEL FAILOVER fails');
 
     restart_replica($redis, $replica);
     $redis->fail_over_during($run);

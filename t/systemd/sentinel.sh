@@ -105,6 +105,7 @@ sentinels_know_priority_0() {
     [ "$(for n in 1 2 3; do sentinel $n replicas queues; done | grep -A 1 -x slave-priority | grep -cx 0)" = 6 ]
 }
 
+is_subjectively_down() { [[ $(sentinel 1 master queues) == *s_down* ]]; }
 is_objectively_down() { [[ $(sentinel 1 master queues) == *o_down* ]]; }
 
 # The unit restarts the server by itself.
@@ -114,6 +115,13 @@ crash_with_empty_disk() {
     find "/var/lib/$(name "$1")" -mindepth 1 -delete
     systemctl kill -s KILL "$(unit "$1")"
     await has_logged "$1" 'waiting for a failover, without a limit'
+}
+
+# One sentinel is no quorum, so this starts no failover.
+
+notice_crash() {
+    sentinel 1 set queues down-after-milliseconds 2000 >/dev/null
+    await is_subjectively_down
 }
 
 # Lets the sentinels notice that server N is down, until it has started.

@@ -63,9 +63,9 @@ my $force = 'unset REDISCLI_AUTH; ' . manual(qr/sentinel failover/);
 subtest 'an empty primary without a quorum' => sub {
     my $old = sh('accept kept; primary');
 
-    sh("systemctl stop sentinel-{2,3}; crash_with_empty_disk $old");
-    is(sh("$force"), 'OK', 'the forced failover');
-    sh("await systemctl is-active \$(unit $old); systemctl start sentinel-{2,3}; await is_healthy");
+    sh("systemctl stop sentinel-{2,3}; crash_with_empty_disk $old; notice_crash");
+    like(sh($force), qr/^OK\z/m, 'the forced failover');
+    sh("await systemctl is-active \$(unit $old); systemctl start sentinel-{2,3}; await set_down_after 600000; await is_healthy");
     is(sh('words'), 'kept last', 'loses nothing');
 };
 
@@ -76,8 +76,9 @@ subtest 'an empty primary whose replicas have priority 0' => sub {
 for n in \$(replicas); do server \$n config set replica-priority 0; server \$n config rewrite; done
 await sentinels_know_priority_0
 crash_with_empty_disk $old
+notice_crash
 END
-    like(sh($force), qr/\ANOGOODSLAVE/, 'the forced failover fails');
+    like(sh($force), qr/^NOGOODSLAVE/m, 'the forced failover fails');
 
     sh(<<"END");
 sed -i 's/^replica-priority 0/replica-priority 100/' /etc/redis/\$(name $chosen).conf
