@@ -163,15 +163,23 @@ sub follow_way_out {
     return $redis->has_every_message;
 }
 
-subtest 'an empty primary, and replicas with priority 0' => sub {
-    my ($redis, $primary, @replicas) = setup();
+subtest 'an empty primary, and restarted replicas with priority 0' => sub {
+    my ($redis, $primary, $stale, $current) = setup();
 
-    forbid_promotion($redis, @replicas);
+    forbid_promotion($redis, $stale, $current);
+    $stale->kill;
+    wait_for { $redis->{queue}->post('/messages', { messages => [ { body => 'late' } ] })->{status} == 201 } 60;
+    push @{ $redis->{accepted} }, 'late';
+
     $primary->kill;
     $primary->lose_disk;
+    restart_replica($redis, $_, qw/--replica-priority 0/) for $stale, $current;
     $redis->set_down_after(2000);
 
-    follow_way_out($redis, $redis->guard($primary, AWAIT_SECONDS => 1), $primary, $replicas[0]);
+    my @counts = map { paste(qr/--scan/, $_) =~ /\Angxq:\S+ (\d+)\n\z/ } $stale, $current;
+
+    cmp_ok($counts[0], '<', $counts[1], 'the manual finds the replica with every message');
+    follow_way_out($redis, $redis->guard($primary, AWAIT_SECONDS => 1), $primary, $current);
 };
 
 # Sentinel rejects a link that broke ten times down-after-milliseconds before it noticed.

@@ -80,6 +80,8 @@ notice_crash
 END
     like(sh($force), qr/^NOGOODSLAVE/m, 'the forced failover fails');
 
+    like(sh(manual(qr/--scan/) =~ s/\bredis-cli/server $chosen/gr), qr/\Angxq:\S+ [1-9]\d*\z/, 'a replica shows its send count');
+
     sh(<<"END");
 sed -i 's/^replica-priority 0/replica-priority 100/' /etc/redis/\$(name $chosen).conf
 systemctl restart \$(unit $chosen)
