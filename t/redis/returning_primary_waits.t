@@ -94,6 +94,7 @@ subtest 'an intact primary, and no replica that can be promoted' => sub {
 
 subtest 'an empty primary, and no quorum' => sub {
     my ($redis, $primary) = setup();
+    my ($sentinel) = $redis->sentinels;
 
     $_->kill for $primary, ($redis->sentinels)[ 1, 2 ];
     $primary->lose_disk;
@@ -104,10 +105,15 @@ subtest 'an empty primary, and no quorum' => sub {
     await_sentinel($redis, qr/\+sdown master/);
     ok($run->waits, 'it outlasts the limit');
 
+    # Sentinel now rejects an INFO that is older than 5 seconds. It requests one every second
+    # only once it knows that the replica's link is down.
+
+    wait_for { $sentinel->cli(qw/SENTINEL REPLICAS queues/) =~ /^master-link-down-time\n[1-9]/m } 60;
+
     like(force_failover($redis), qr/^OK$/m, 'SENTINEL FAILOVER needs no quorum');
     await_sentinel($redis, qr/\+switch-master/);
     $redis->set_down_after($redis->{down_after});
-    wait_for { ($redis->sentinels)[0]->cli(qw/INFO sentinel/) =~ /status=ok/ };
+    wait_for { $sentinel->cli(qw/INFO sentinel/) =~ /status=ok/ };
     is(force_failover($redis), '', 'the command does not replace the new primary');
 
     $redis->start_after($run, $primary);

@@ -117,11 +117,19 @@ crash_with_empty_disk() {
     await has_logged "$1" 'waiting for a failover, without a limit'
 }
 
+# While the primary is down, Sentinel rejects an INFO that is older than 5 seconds. It
+# requests one every second only once it knows that the replica's link is down.
+
+polls_replicas() {
+    [ "$(sentinel 1 replicas queues | grep -A 1 -x master-link-down-time | grep -c '^[1-9]')" = 2 ]
+}
+
 # One sentinel is no quorum, so this starts no failover.
 
 notice_crash() {
     sentinel 1 set queues down-after-milliseconds 2000 >/dev/null
     await is_subjectively_down
+    await polls_replicas
 }
 
 # Lets the sentinels notice that server N is down, until it has started.
