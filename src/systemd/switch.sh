@@ -51,6 +51,20 @@ select_data_dir() {
         || die "$redis_user cannot write to Redis's directory $dir; mount it, or correct its owner."
 
     data_dir=$dir
+    ! uses_aof || require_own_aof_dir
+}
+
+# The switch moves this directory as a whole.
+
+require_own_aof_dir() {
+    local aof_dir=${setting[appenddirname]} other
+
+    data_has "$aof_dir" || return 0
+    other=$(in_data_dir find "$aof_dir/" -name '*.manifest' ! -name 'temp-*' ! -name "${setting[appendfilename]}.manifest")
+
+    [ -z "$other" ] \
+        || die "$data_dir/$aof_dir also has another Redis's files. Stop $redis_unit, set another" \
+               "appenddirname in $redis_conf, and repeat this command."
 }
 
 # Sets snapshot_report and snapshot_keys.
@@ -93,6 +107,16 @@ time_of_switch() {
     in_data_dir date -u -r "$MARKER" '+%F %T UTC'
 }
 
+# A service that restarts can start Redis too. It may then have loaded the old data, whose
+# number of keys can equal the snapshot's, so a repeat must switch again.
+
+require_stopped_redis() {
+    [ "$(unit_property "$redis_unit" MainPID)" != 0 ] || return 0
+
+    forget_switch
+    die "something has started $redis_unit again; stop that, and repeat this command."
+}
+
 switch_data() {
     local rdb=${setting[dbfilename]} aof=${setting[appendfilename]} aof_dir=${setting[appenddirname]}
     local checksum lost file
@@ -108,18 +132,19 @@ switch_data() {
     in_data_dir mv -fT "$CHECKED" "$SWITCHING"
     write_file "$data_dir/$MARKER" 600 "$checksum" as_redis
 
-    [ "$(unit_property "$redis_unit" MainPID)" = 0 ] \
-        || die "something has started $redis_unit again; stop that, and repeat this command."
+    require_stopped_redis
 
     if uses_aof; then
         in_data_dir ln -fT "$SWITCHING" "$rdb"
         in_data_dir mv -fT "$SWITCHING" "$aof"
+        in_data_dir sync .
+        ! data_has "$aof_dir" || in_data_dir mv -T -- "$aof_dir" "$lost/$aof_dir"
     else
+        # Any appendonlydir stays, because it can belong to another Redis.
         in_data_dir mv -fT "$SWITCHING" "$rdb"
     fi
 
-    in_data_dir sync .
-    ! data_has "$aof_dir" || in_data_dir mv -T -- "$aof_dir" "$lost/$aof_dir"
+    require_stopped_redis
     in_data_dir sync -f .
 
     in_data_dir rmdir -- "$lost" 2>/dev/null \

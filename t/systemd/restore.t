@@ -191,6 +191,19 @@ subtest 'a restore that the operator has finished by hand' => sub {
     is($host->line('receive'), 'saved', 'with its message');
 };
 
+subtest 'something starts Redis during the switch' => sub {
+    $host->run(<<"END");
+setpriv() {
+    [[ \$* != *'ln -fT'* ]] || systemctl start redis-server\@queues
+    command setpriv "\$@"
+}
+export -f setpriv
+$restore
+END
+    like($host->out, qr/\A(?!.*Restored).*something has started/s, 'the restore fails');
+    like($host->sh($restore), qr/^Restored/m, 'and a repeat switches again');
+};
+
 subtest 'a backup without backlog files' => sub {
     my $process = nginx_process();
 

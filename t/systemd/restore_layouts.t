@@ -50,6 +50,20 @@ subtest "Debian's main Redis" => sub {
     $host->sh('redis-cli config set appendonly yes; redis-cli config rewrite');
     $restores->('with one');
 
+    # Debian's instructions for a second instance keep the directory.
+
+    $host->sh(<<'END');
+redis-cli set cart games
+printf '%s\n' 'bind 127.0.0.1' 'port 7000' 'dir /var/lib/redis' 'dbfilename second.rdb' 'appendfilename second.aof' \
+    | install -o redis /dev/stdin /etc/redis/redis-second.conf
+END
+    my $second = $restore =~ s/redis-server/redis-server\@second/r;
+
+    is($host->sh("$second >/dev/null; systemctl restart redis-server; redis-cli get cart"), "games\n",
+       'the restore of another Redis in its directory keeps its data');
+    $host->sh("systemctl stop redis-server\@second; echo 'appendonly yes' >>/etc/redis/redis-second.conf");
+    $host->rejects($second, qr/appendonlydir also has another Redis's files/, 'they cannot share appendonlydir');
+
     $host->sh(<<"END");
 systemctl stop redis-server
 install -d -o redis /var/lib/redis/other
