@@ -125,3 +125,9 @@ is_enabled() {
 is_active() {
     systemctl -q is-active -- "$1"
 }
+
+# A plain stop also stops the units that require this one, and a start leaves them stopped.
+
+stop_alone() {
+    systemctl stop --job-mode=ignore-dependencies -- "$1"
+}

@@ -92,7 +92,7 @@ stop_nginx() {
     systemd-run -q --collect --unit="$NGINX_GUARD" flock "$LOCK" "${START_NGINX[@]}"
 
     nginx_is_stopped=1
-    systemctl stop nginx.service
+    stop_alone nginx.service
 }
 
 start_nginx() {

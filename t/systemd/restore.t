@@ -131,7 +131,9 @@ subtest 'a terminal' => sub {
 
 subtest 'Redis and the directory are lost' => sub {
     $host->sh("systemctl stop redis-server\@queues; rm -r $DATA $BACKLOG; systemctl restart redis-server\@queues nginx");
+    $host->sh('systemd-run -u shop -p Requires=nginx.service -p Requires=redis-server@queues.service sleep infinity');
     $host->sh("send later; back_up; $restore");
+    is($host->run('systemctl is-active shop && systemctl stop shop'), 0, 'a service that requires nginx and Redis keeps running');
     is($host->line('receive'), 'saved', 'the chosen snapshot returns, although a newer one exists');
     is($host->sh("find $BACKLOG ! -user www-data -o -perm /077"), '', "the files belong to nginx's user alone");
 
