@@ -82,6 +82,19 @@ copy_and_check_snapshot() {
         || die "$snapshot is empty, damaged or from a newer Redis; choose another, or upgrade Redis."
 
     snapshot_keys=$(count_keys <<<"$snapshot_report") || die "$redis_check_rdb reports no keys; correct REDIS_CHECK_RDB."
+    ! uses_aof || reject_extra_bytes
+}
+
+# Redis would read them as commands, and fail to start.
+
+reject_extra_bytes() {
+    local extra
+
+    [[ $snapshot_report =~ \[offset\ ([1-9][0-9]{0,17})\]\ ...\ RDB\ looks\ OK ]] || return 0
+    extra=$(($(stat -c %s -- "$snapshot") - BASH_REMATCH[1]))
+
+    [ "$extra" -le 0 ] \
+        || die "$snapshot has $extra extra bytes at its end, as after \"redis-cli --rdb -\"; restore a copy without them."
 }
 
 remove_checked_copy() {

@@ -75,6 +75,9 @@ subtest 'bad snapshots' => sub {
         [1, qr/is empty, damaged/, 'an empty one'], [2, qr/damaged/, 'a truncated one'],
         [3, qr/from a newer Redis/, 'a newer one'], [4, qr/is a link/, 'a link'];
 
+    $host->sh("{ cat $snapshot; printf %040d 0; } >piped.rdb");
+    $host->rejects('queues-restore --yes piped.rdb', qr/has 40 extra bytes/, 'the end mark of "redis-cli --rdb -"');
+
     my $undo = "rm -rf $files; cp -a kept $files";
 
     $host->sh("cp -a $files kept");
