@@ -5,6 +5,7 @@
 NGINX_REDIS_FILE=/etc/nginx/conf.d/queues-redis.conf
 NGINX_GUARD=queues-restore-nginx.service
 
+nginx_options=()
 nginx_user=
 nginx_group=
 nginx_redis=
@@ -48,7 +49,11 @@ reject_nginx() {
 read_nginx() {
     has_unit nginx.service || die 'systemd has no nginx.service; install or unmask it, and repeat this command.'
 
-    load_nginx_settings nginx -T && return
+    if [[ $(unit_property nginx.service ExecStart) =~ argv\[\]=[^\ ]*nginx(\ .*)?\ -c\ (/[^\ ]+) ]]; then
+        nginx_options=(-c "${BASH_REMATCH[2]}")
+    fi
+
+    load_nginx_settings nginx -T "${nginx_options[@]}" && return
 
     # Without queues_redis, an nginx that serves an API prints no configuration.
 
@@ -68,7 +73,8 @@ try_redis_file() {
         rm -f "$1"
         printf "%s\n" "$2" >"$1"
         cd /
-        exec nginx -T' sh "$NGINX_REDIS_FILE" "$1" \
+        shift 2
+        exec nginx -T "$@"' sh "$NGINX_REDIS_FILE" "$1" "${nginx_options[@]}" \
         || reject_nginx " with the queues' Redis in $NGINX_REDIS_FILE"
 
     nginx_lacks_redis=

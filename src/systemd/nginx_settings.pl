@@ -9,6 +9,22 @@ use warnings;
 
 my $QUOTED = qr/"((?:[^"\\]+|\\.)*+)"|'((?:[^'\\]+|\\.)*+)'/s;
 my $BARE = qr/((?:\$\{|\\.|[^\s;{])++)/s;
+my $LUA_TEXT = qr/(?:--)?\[(=*)\[.*?\]\g{-1}\]|--[^\n]*|$QUOTED/s;
+
+# Moves the text's position past the end of a block of Lua, whose strings and comments
+# differ from nginx's.
+
+sub skip_lua {
+    my ($text) = @_;
+
+    my $depth = 1;
+
+    while ($depth && $$text =~ /([{}])|$LUA_TEXT/gc) {
+        $depth += $1 eq '{' ? 1 : -1 if defined $1;
+    }
+
+    return;
+}
 
 # Records the arguments of each directive's first use outside the blocks of a map or
 # a server, where the same word can be a key.
@@ -26,7 +42,9 @@ sub read_file {
 
         my ($name, @arguments) = splice @words;
 
-        if ($end eq '{') {
+        if ($end eq '{' && ($name // '') =~ /_by_lua_block\z/) {
+            skip_lua(\$text);
+        } elsif ($end eq '{') {
             push @blocks, $name // '';
         } elsif ($end eq '}') {
             pop @blocks;

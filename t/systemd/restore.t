@@ -104,6 +104,13 @@ subtest 'a machine that is not ready' => sub {
                  "sed -i 's|^dir .*|dir $DATA|' /etc/redis/redis-queues.conf",
                  qr{keeps its data in $DATA instead of /srv/other}, "REDIS_DIR=/srv/other $restore");
 
+    rejects_with(<<'END', 'rm -r /etc/systemd/system/nginx.service.d; systemctl daemon-reload', qr/uses the Redis at 127\.0\.0\.2/);
+sed 's/include .*/queues_redis 127.0.0.2;/' /etc/nginx/nginx.conf >/etc/nginx/other.conf
+printf '[Service]\nExecStart=\nExecStart=/usr/sbin/nginx -c /etc/nginx/other.conf\n' \
+    | install -D /dev/stdin /etc/systemd/system/nginx.service.d/other.conf
+systemctl daemon-reload
+END
+
     # Redis's file system is the container's.
 
     rejects_with('mount -o remount,size=$(($(df -k --output=used / | tail -n 1) + 8000))k /', 'mount -o remount,size=4g /',

@@ -72,6 +72,21 @@ END
     $host->sh('rm /srv/redis.conf');
 };
 
+subtest 'Lua before the directives' => sub {
+    my $settings = $host->sh(<<'END');
+perl systemd/nginx_settings.pl <<'CONF'
+http {
+    init_by_lua_block { local a = {b=1} print("} ", [=[ { ]] ]=]) -- 'tis {
+                        --[[ {
+                        { ]] return #a }
+    queues_redis 127.0.0.2;
+    queues_backlog_path "/srv/queues";
+}
+CONF
+END
+    is($settings, "\n\n127.0.0.2:6379\n0\nnone\n/srv/queues\n", 'it does not hide them');
+};
+
 subtest 'a fresh installation' => sub {
     $host->sh('echo "queues_redis 127.0.0.2;" >/etc/nginx/conf.d/old.conf.bak; PATH=/usr/bin /usr/sbin/queues-setup');
     is_set_up('a disabled file does not count');
