@@ -40,7 +40,7 @@ read_redis_unit() {
 }
 
 read_redis_text() {
-    local name value file
+    local name value
 
     while read -r name value; do
         value=${value%$'\r'}
@@ -49,8 +49,7 @@ read_redis_text() {
 
         case ${name,,} in
             include)
-                # Redis expands wildcards too.
-                for file in $value; do read_redis_file "$file"; done ;;
+                read_redis_include "$value" ;;
             slaveof)
                 setting[replicaof]=$value ;;
             dir | dbfilename | appendonly | appenddirname | appendfilename | port | unixsocket \
@@ -58,6 +57,15 @@ read_redis_text() {
                 setting[${name,,}]=$value
         esac
     done <<<"$1"
+}
+
+# Redis expands wildcards too, and accepts that they match nothing.
+
+read_redis_include() {
+    local files=("$1") file
+
+    [[ $1 != /*[*?[]* ]] || mapfile -t files < <(compgen -G "$1" | sort)
+    for file in "${files[@]}"; do read_redis_file "$file"; done
 }
 
 read_redis_file() {

@@ -67,8 +67,8 @@ END
     $host->sh(<<"END");
 systemctl stop redis-server
 install -d -o redis /var/lib/redis/other
-printf '%s\r\n' 'DIR "/var/lib/redis/other"' 'dbfilename a.rdb' 'appenddirname b' 'appendfilename c' >/etc/redis/local.conf
-echo 'include /etc/redis/l*.conf' >>$MAIN_CONF
+printf '%s\r\n' 'DIR "/var/lib/redis/other"' 'dbfilename a.rdb' 'appenddirname b' 'appendfilename c' >'/etc/redis/my local.conf'
+printf '%s\n' 'include "/etc/redis/my l*.conf"' 'include /etc/redis/none*.conf' 'replicaof NO ONE' >>$MAIN_CONF
 systemctl start redis-server
 systemctl restart nginx
 END
