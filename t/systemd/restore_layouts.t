@@ -134,9 +134,13 @@ subtest 'an installation of 0.9.0, and its replacement' => sub {
     $host->sh("mv /etc/nginx/conf.d/own.conf $redis_file; BACKLOG=/var/lib/nginx/other write_queues_conf");
     $host->rejects('queues-setup', qr/run queues-restore/, 'queues-setup names the restore');
 
-    $host->sh($restore);
+    $host->sh("cp $redis_file copied.conf; $restore");
     is($host->line("receive; cat $redis_file"), "saved\nqueues_redis unix:/run/redis-queues/redis.sock;",
        'the usual port becomes the socket');
+
+    $host->sh("cp copied.conf $redis_file; cksum <" . (split ' ', $restore)[-1] . ' >/var/lib/redis-queues/restore.unfinished');
+    like($host->sh("$restore; cat $redis_file"), qr/\AFinished.*^queues_redis unix:/ms,
+         'also if /etc/nginx is copied again before an interrupted restore is repeated');
     is($host->sh('find /var/backups/queues ! -user redis'), '', 'the copied backups can be rotated');
     like($host->sh('send new; ls "$(back_up | sed s/rdb/backlog/)"/acme/shop/*'), qr/\w/,
          'a new backup has the files of another backlog directory');
