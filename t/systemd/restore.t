@@ -119,6 +119,19 @@ END
                  qr{$BACKLOG needs 16 MiB of free space});
 };
 
+subtest 'a backup that fills its disk' => sub {
+    my $output = $host->sh(<<"END");
+mkdir small
+mount -t tmpfs -o size=2m tmpfs small
+for name in {1..30}; do head -c 100k /dev/zero >$BACKLOG/acme/large\$name; done
+! queues-backup small
+rm $BACKLOG/acme/large*
+echo "left: \$(ls small)"
+umount small
+END
+    like($output, qr/No space left.*^left: \n\z/ms, 'it frees the space, which Redis may need');
+};
+
 subtest 'a terminal' => sub {
     my $answer = sub { $host->run("echo $_[0] | script -qec 'queues-restore $snapshot' /dev/null") };
 
