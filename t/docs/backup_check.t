@@ -12,12 +12,14 @@ use Test::More;
 
 use NgxQueues::Process qw/reap slurp spawn spurt temp_dir/;
 use NgxQueues::RedisServer;
+use NgxQueues::Wait;
 
 my $script = "$NgxQueues::Process::top/src/systemd/queues-backup";
 my $dir = temp_dir();
 my ($backlog, $backups) = ("$dir/backlog", "$dir/backups");
 my $redis = NgxQueues::RedisServer->new;
 my $runs = 0;
+my $keep = 1;
 
 sub create_files {
     for my $path (map { "$backlog/$_" } @_) {
@@ -37,7 +39,7 @@ sub backup {
     my $status = reap(spawn({ out => $out, env => {
         REDIS_SOCKET => $redis->socket, REDIS_CHECK_RDB => 'true',
         BACKLOG_DIR => $backlog, %env,
-    } }, $script, $backups, 1), 60) // return 'the script does not end';
+    } }, $script, $backups, $keep), 60) // return 'the script does not end';
 
     return ($status >> 8) . ' ' . slurp($out);
 }
@@ -93,5 +95,32 @@ $redis->command('SWAPDB', 0, 3);
 is_rejected(qr/is not an accessible directory/, 'no directory, and another database');
 
 like(backup(REDIS_DATABASES => '0 1'), qr/^0 /, 'REDIS_DATABASES limits the check');
+
+$redis->command('FLUSHALL');
+
+# What a clock that was ahead and a killed backup leave
+
+my $future = "$backups/dump-21990101T000000Z.rdb";
+
+spurt($_, '') for $future, "$backups/dump-20260101T000000Z.rdb.part";
+make_path("$dir/bin");
+spurt("$dir/bin/date", <<'END', oct 755);
+#!/bin/sh
+PATH=${PATH#*:}
+[ "$1" != +%s ] || set -- -d yesterday +%s
+exec date "$@"
+END
+
+# The wrapper does not move Redis's clock, so this waits for the next second itself.
+wait_for { time > $redis->command('LASTSAVE') };
+
+my ($new) = backup(PATH => "$dir/bin:$ENV{PATH}") =~ /^0 (.*)/;
+
+is_deeply([glob "$backups/*.rdb"], [$new, $future], 'after the clock is set back, the new backup stays');
+is_deeply([glob "$backups/*.rdb.part"], [], 'an unfinished snapshot is removed');
+
+$keep = 0;
+like(backup(), qr/^1 .*KEEP must be/s, 'KEEP cannot be 0');
+is(scalar(() = glob "$backups/*.rdb"), 3, 'and then removes no backup');
 
 done_testing;
