@@ -17,7 +17,8 @@ my ($bin, $backups) = (temp_dir(), temp_dir());
 my $redis = NgxQueues::RedisServer->new(config => ['--save', '3600 1']);
 my $snapshot = $redis->dir . '/dump.rdb';
 
-# The script pauses before and after its first BGSAVE, until the test lets it continue.
+# The script pauses at its first INFO, and before and after its first BGSAVE, until the
+# test lets it continue.
 # With SLOW_INFO, the wrapper delays the end of INFO until a snapshot in progress has ended.
 
 spurt("$bin/redis-cli", <<'END', oct 755);
@@ -29,7 +30,10 @@ pause() {
     while [ -e "$RUN/$1" ]; do sleep 0.05; done
 }
 
-case $* in *BGSAVE*) pause before; esac
+case $* in
+    *INFO*)   pause info ;;
+    *BGSAVE*) pause before
+esac
 
 redis-cli "$@"
 status=$?
@@ -45,8 +49,8 @@ esac
 exit $status
 END
 
-# Runs the functions "before" and "after" in those pauses. Returns the exit status and
-# the output.
+# Runs the functions "info", "before" and "after" in those pauses. Returns the exit
+# status and the output.
 
 sub backup {
     my (%actions) = @_;
@@ -57,7 +61,7 @@ sub backup {
         PATH => "$bin:$ENV{PATH}", RUN => $run,
     } }, $script, $backups, 1);
 
-    for my $pause (qw/before after/) {
+    for my $pause (qw/info before after/) {
         wait_for { -e "$run/$pause" || gone($pid) };
         $actions{$pause}->() if $actions{$pause};
         unlink "$run/$pause";
@@ -95,6 +99,23 @@ sub fail_a_snapshot {
 
     return rmdir $snapshot;
 }
+
+my $second;
+
+like(backup(after => sub {
+    $second = spawn({ out => "$bin/second", env => { REDIS_SOCKET => $redis->socket, BACKLOG_DIR => "$bin/none" } },
+                    $script, $backups, 1);
+    wait_for { slurp("$bin/second") };
+    like(slurp("$bin/second"), qr/^Waiting for another backup/, 'a second backup waits');
+}), qr/^0 /, 'the first one succeeds');
+is(reap($second, 60), 0, 'and then the second');
+
+like(backup(info => sub {
+    my $start = time;
+
+    wait_for { time > $start };
+    $redis->command('SAVE');
+}), qr/^0 /, 'another snapshot can end while the script reads the state');
 
 $redis->command(SET => key => 'old value');
 set_snapshot_seconds(0.5);
