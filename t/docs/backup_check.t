@@ -119,8 +119,10 @@ my ($new) = backup(PATH => "$dir/bin:$ENV{PATH}") =~ /^0 (.*)/;
 is_deeply([glob "$backups/*.rdb"], [$new, $future], 'after the clock is set back, the new backup stays');
 is_deeply([glob "$backups/*.rdb.part"], [], 'an unfinished snapshot is removed');
 
+like(backup(BACKLOG_KEEP => '1h'), qr/^1 .*BACKLOG_KEEP=1h is not a number/ms, 'BACKLOG_KEEP has no unit');
+
 $keep = 0;
-like(backup(), qr/^1 .*KEEP must be/s, 'KEEP cannot be 0');
-is(scalar(() = glob "$backups/*.rdb"), 3, 'and then removes no backup');
+like(backup(), qr/^1 .*KEEP=0 is not a number/ms, 'KEEP cannot be 0');
+is(scalar(() = glob "$backups/*.rdb"), 4, 'both make a backup, and remove none');
 
 done_testing;
