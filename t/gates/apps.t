@@ -157,10 +157,12 @@ sub start_applications {
     spurt("$dir/fpm.conf", "error_log = $dir/apps.log\n[site]\nlisten = $dir/fpm.sock\n"
                            . "pm = static\npm.max_children = 4\n");
 
+    # Django's event stream blocks the loop, and uvloop would not have sent the first event.
+
     return map { spawn({ out => "$dir/apps.log", env => \%env, death => 'TERM' }, @$_) }
         ['node', "$apps/express.mjs"],
         [qw{/usr/bin/python3 -m uvicorn --lifespan off --ws wsproto --no-access-log --app-dir},
-         $apps, '--port', $port{django}, 'django_site:application'],
+         $apps, '--port', $port{django}, qw/--loop asyncio django_site:application/],
         [$fpm, qw/-F -R -n -d post_max_size=100M -y/, "$dir/fpm.conf"];
 }
 
