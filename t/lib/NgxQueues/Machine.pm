@@ -21,6 +21,7 @@ use NgxQueues::Wait;
 our $SECONDS = 600;
 
 my $IMAGE = "$NgxQueues::Process::top/build/machine";
+my $uses_kvm = -w '/dev/kvm';
 
 sub new {
     my ($class) = @_;
@@ -49,16 +50,29 @@ sub boot {
     # translates each library only once.
 
     $self->{pid} = spawn({ out => $console }, 'qemu-system-x86_64',
-        -w '/dev/kvm' ? qw/-accel kvm -cpu host/ : qw/-accel tcg/,
+        $uses_kvm ? qw/-accel kvm -cpu host/ : qw/-accel tcg/,
         qw/-nodefaults -no-reboot -display none -serial stdio -m 1536/,
         -kernel => "$IMAGE/kernel",
         -append => 'root=/dev/nvme0n1 rootwait console=ttyS0 quiet systemd.show_status=1 norandmaps mitigations=off init_on_alloc=0',
         -drive => "file=$self->{dir}/disk,format=raw,if=none,id=disk", -device => 'nvme,drive=disk,serial=disk',
         -nic => "user,model=virtio-net-pci,restrict=on,ipv6=off,$forwards");
 
-    wait_for { gone($self->{pid}) || slurp($console) =~ /Reached target.*Multi-User/ } $SECONDS
-        and !gone($self->{pid})
-        or die "The machine does not boot:\n", slurp($console), "\n";
+    my $has_booted = sub { slurp($console) =~ /Reached target.*Multi-User/ };
+    my $kvm_has_failed = sub { $uses_kvm && slurp($console) =~ /KVM internal error|failed to initialize kvm/ };
+
+    wait_for { gone($self->{pid}) || $has_booted->() || $kvm_has_failed->() } $SECONDS;
+
+    # Inside another virtual machine, /dev/kvm can exist and be unable to run this kernel.
+
+    if ($kvm_has_failed->()) {
+        diag 'KVM does not work here, so QEMU emulates the processor';
+        $uses_kvm = 0;
+        $self->cut_power;
+
+        return $self->boot;
+    }
+
+    $has_booted->() && !gone($self->{pid}) or die "The machine does not boot:\n", slurp($console), "\n";
 
     # The limit of the whole file starts again, because some boot many times.
     return alarm 3 * $SECONDS;
