@@ -119,10 +119,37 @@ my ($new) = backup(PATH => "$dir/bin:$ENV{PATH}") =~ /^0 (.*)/;
 is_deeply([glob "$backups/*.rdb"], [$new, $future], 'after the clock is set back, the new backup stays');
 is_deeply([glob "$backups/*.rdb.part"], [], 'an unfinished snapshot is removed');
 
-like(backup(BACKLOG_KEEP => '1h'), qr/^1 .*BACKLOG_KEEP=1h is not a number/ms, 'BACKLOG_KEEP has no unit');
+like(backup(BACKLOG_KEEP => '1 hour'), qr/^1 .*BACKLOG_KEEP=1 hour is not a number/ms, 'an unknown unit is rejected');
 
 $keep = 0;
 like(backup(), qr/^1 .*KEEP=0 is not a number/ms, 'KEEP cannot be 0');
 is(scalar(() = glob "$backups/*.rdb"), 4, 'both make a backup, and remove none');
+
+# With this clock, copying the backlog takes a day.
+
+spurt("$dir/bin/date", <<"END", oct 755);
+#!/bin/sh
+PATH=\${PATH#*:}
+[ "\$1" = +%s ] && [ -d '$backups/backlog.part' ] && set -- -d '24 hours' +%s
+exec date "\$@"
+END
+
+sub slow_backup {
+    my ($backlog_keep) = @_;
+
+    remove_tree("$backups/backlog.part");
+
+    return backup(PATH => "$dir/bin:$ENV{PATH}", BACKLOG_KEEP => $backlog_keep);
+}
+
+$keep = 1;
+create_files('id');
+
+my %seconds = ('' => 3600, 90 => 90, '90s' => 90, '90m' => 5400, '2h' => 7200, '1d' => 86400);
+
+like(slow_backup($_), qr/^1 .*longer than BACKLOG_KEEP \($seconds{$_} s\)/, "BACKLOG_KEEP=$_ is applied")
+    for sort keys %seconds;
+
+like(slow_backup('2d'), qr/^0 /, 'a longer time allows the backup');
 
 done_testing;

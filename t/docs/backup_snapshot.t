@@ -110,6 +110,32 @@ like(backup(after => sub {
 }), qr/^0 /, 'the first one succeeds');
 is(reap($second, 60), 0, 'and then the second');
 
+# Returns the exit status and the output of a backup under the caller's own lock.
+# The wrapper shortens the script's wait for a lock.
+
+sub locked_backup {
+    my ($command) = @_;
+
+    my $wrappers = temp_dir();
+
+    spurt("$wrappers/flock", <<'END', oct 755);
+#!/bin/sh
+[ "$*" != '-w 3600 9' ] || set -- -n 9
+exec "$(PATH=${PATH#*:}; command -v flock)" "$@"
+END
+
+    my %env = (PATH => "$wrappers:$ENV{PATH}", REDIS_SOCKET => $redis->socket, BACKLOG_DIR => "$bin/none");
+    my $status = reap(spawn({ out => "$wrappers/out", env => \%env }, 'sh', '-c', $command, $script, $backups), 60)
+        // return 'the script does not end';
+
+    return ($status >> 8) . ' ' . slurp("$wrappers/out");
+}
+
+like(locked_backup('flock "$1" "$0" "$1/" 1'), qr/^0 \S+\.rdb$/, 'the caller can lock the directory');
+like(locked_backup('exec 9<"$1"; flock 9; "$0" "$1" 1; exit'), qr/^0 \S+\.rdb$/, "also on the script's own descriptor");
+like(locked_backup('flock --close "$1" "$0" "$1" 1'), qr/^1 .*still locked after an hour/s,
+     'a lock that is never released fails the backup');
+
 like(backup(info => sub {
     my $start = time;
 
