@@ -15,6 +15,9 @@
  */
 #define NGX_QUEUES_REDIS_EARLY       8
 
+/* ms after a reply until a PING follows the commands that still lack theirs */
+#define NGX_QUEUES_REDIS_NUDGE       100
+
 
 static ngx_int_t ngx_queues_redis_link_write_some(ngx_queues_redis_link_t *l);
 static ngx_chain_t *ngx_queues_redis_link_chain(ngx_queues_redis_link_t *l);
@@ -368,5 +371,40 @@ ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l, size_t len)
         }
     }
 
+    if (!l->nudge.timer_set && !ngx_queue_empty(&l->sent)
+        && l->role->functions)
+    {
+        ngx_add_timer(&l->nudge, NGX_QUEUES_REDIS_NUDGE);
+    }
+
     return NGX_OK;
+}
+
+
+/*
+ * If the rest of a command arrives while an earlier one blocks, as in WAIT or
+ * during CLIENT PAUSE, Valkey 9 runs it only once further bytes arrive.
+ */
+
+void
+ngx_queues_redis_link_nudge_handler(ngx_event_t *ev)
+{
+    ngx_queues_redis_link_t *l = ev->data;
+
+    ngx_msec_t  idle;
+
+    static ngx_str_t  ping = ngx_string("PING");
+
+    if (ngx_queue_empty(&l->sent)) {
+        return;
+    }
+
+    idle = ngx_current_msec - l->received;
+
+    if (idle < NGX_QUEUES_REDIS_NUDGE) {
+        ngx_add_timer(ev, NGX_QUEUES_REDIS_NUDGE - idle);
+        return;
+    }
+
+    (void) ngx_queues_redis_link_query(l, &ping, 1, NULL);
 }

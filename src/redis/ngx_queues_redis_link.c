@@ -76,6 +76,8 @@ ngx_queues_redis_link_create(ngx_queues_conf_redis_t *conf,
                               &l->log);
     ngx_queues_net_event_init(&l->alive, ngx_queues_redis_link_alive_handler, l,
                               &l->log);
+    ngx_queues_net_event_init(&l->nudge, ngx_queues_redis_link_nudge_handler, l,
+                              &l->log);
     ngx_queues_net_event_init(&l->flush, ngx_queues_redis_link_flush_handler, l,
                               &l->log);
     ngx_queues_net_event_init(&l->dropping, ngx_queues_redis_link_drop_handler,
@@ -395,6 +397,7 @@ ngx_queues_redis_link_close(ngx_queues_redis_link_t *l)
 
     ngx_queues_net_event_cancel(&l->limit);
     ngx_queues_net_event_cancel(&l->alive);
+    ngx_queues_net_event_cancel(&l->nudge);
     ngx_queues_net_event_cancel(&l->flush);
     ngx_queues_net_event_cancel(&l->dropping);
     ngx_queues_net_event_cancel(&l->peers.resolved);

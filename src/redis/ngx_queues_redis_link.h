@@ -148,6 +148,7 @@ struct ngx_queues_redis_link_s {
     ngx_event_t                       limit;        /* of the attempt, and of
                                                        the last replies */
     ngx_event_t                       alive;        /* when to look, to PING */
+    ngx_event_t                       nudge;        /* replies have paused */
     ngx_event_t                       flush;        /* posted */
     ngx_event_t                       dropping;     /* posted */
 
@@ -267,6 +268,7 @@ void ngx_queues_redis_link_write(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_read_handler(ngx_event_t *rev);
 void ngx_queues_redis_link_write_handler(ngx_event_t *wev);
 void ngx_queues_redis_link_flush_handler(ngx_event_t *ev);
+void ngx_queues_redis_link_nudge_handler(ngx_event_t *ev);
 
 /* _node.c: returns the seed if there is one; NULL when out of memory */
 ngx_queues_conf_node_t *ngx_queues_redis_node_create(ngx_pool_t *pool,

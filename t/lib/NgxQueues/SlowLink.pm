@@ -9,6 +9,8 @@ package NgxQueues::SlowLink;
 #     $link->call(set => once => 1);       the limit ends with the stalled connection
 #     $link->call(set => hold => 'GET');   after a client sends this text, it gets
 #                                          no reply until the next call
+#     $link->call(set => stick => 'GET');  once, the bytes from this text on are
+#                                          passed on only when the client sends more
 #     $link->call('uploaded');             bytes since the last such call
 
 use strict;
@@ -42,7 +44,7 @@ sub run {
         Listen => 64, ReuseAddr => 1) or die "listen: $!\n";
     my $control = $accept_control->();
     my $select = IO::Select->new($listener, $control->{fh});
-    my (%peer, %sent, @held);
+    my (%peer, %sent, %stuck, @held);
     my $uploaded = 0;
 
     my $command = sub {
@@ -71,7 +73,7 @@ sub run {
         if (!$size) {
             $config->{limit} = 0 if $config->{once} && ($sent{$from} // 0) > $config->{limit};
             $select->remove($from, $to);
-            delete @$_{$from, $to} for \%peer, \%sent;
+            delete @$_{$from, $to} for \%peer, \%sent, \%stuck;
             close $_ for $from, $to;
             return;
         }
@@ -85,6 +87,13 @@ sub run {
             if ($config->{hold} && index($bytes, $config->{hold}) >= 0) {
                 $select->remove($to);
                 push @held, $to;
+            }
+
+            $bytes = (delete $stuck{$from} // '') . $bytes;
+
+            if ($config->{stick} && $bytes =~ s/(\Q$config->{stick}\E.*)//s) {
+                $stuck{$from} = $1;
+                delete $config->{stick};
             }
 
         } else {
