@@ -8,7 +8,7 @@ use warnings;
 use List::Util 'uniq';
 use Test::More;
 
-use NgxQueues::Process qw/free_port slurp temp_dir/;
+use NgxQueues::Process qw/free_port preload_library slurp/;
 use NgxQueues::StoppedPush;
 use NgxQueues::Wait;
 
@@ -75,15 +75,6 @@ subtest 'an hour of events' => sub {
     $p->finish;
 };
 
-sub high_file_limit {
-    my $library = temp_dir() . '/file_limit.so';
-
-    system(split(' ', $ENV{CC} || 'cc'), qw/-shared -fPIC -o/, $library, "$NgxQueues::Process::top/t/lib/file_limit.c") == 0
-        or die "cannot compile file_limit.c\n";
-
-    return $library;
-}
-
 # The limits do not depend on TLS, and plain HTTP is cheaper. An endpoint gets under
 # 1,024 connections, because it may not have more files.
 
@@ -97,7 +88,7 @@ for my $case (
     subtest $name => sub {
         my $files = delete $options{files};
 
-        local %ENV = (%ENV, delete $options{pretends} ? (LD_PRELOAD => high_file_limit()) : ());
+        local %ENV = (%ENV, delete $options{pretends} ? (LD_PRELOAD => preload_library('file_limit')) : ());
 
         my $p = NgxQueues::StoppedPush->new(%options, main => "worker_rlimit_nofile $files;",
             push => 'queues_push_allow_http 127.0.0.1; queues_push_max_deliveries 2000;');

@@ -26,23 +26,14 @@ use warnings;
 
 use Cwd 'realpath';
 
-use NgxQueues::Process qw/slurp spurt temp_dir/;
+use NgxQueues::Process qw/preload_library slurp spurt temp_dir/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
-
-my $library;
 
 sub new {
     my ($class) = @_;
 
     my $control = realpath(temp_dir());
-
-    if (!$library) {
-        $library = "$control/disk.so";
-        system(split(' ', $ENV{CC} || 'cc'), qw/-shared -fPIC -o/, $library,
-               "$NgxQueues::Process::top/t/lib/disk.c") == 0
-            or die "cannot compile disk.c\n";
-    }
 
     spurt("$control/$_", '') for qw/rules calls/;
 
@@ -60,7 +51,7 @@ sub dir {
 sub run {
     my ($self, $code) = @_;
 
-    local %ENV = (%ENV, LD_PRELOAD => $library, DISK_ROOT => $self->dir,
+    local %ENV = (%ENV, LD_PRELOAD => preload_library('disk'), DISK_ROOT => $self->dir,
                   DISK_CONTROL => $self->{control});
 
     return $code->();

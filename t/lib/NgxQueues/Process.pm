@@ -23,7 +23,7 @@ use NgxQueues::Failure ();
 use NgxQueues::Wait;
 
 our @EXPORT_OK = qw/spawn gone reap stop free_port temp_dir spurt slurp
-                    children sanitizer_reports sanitizer_env/;
+                    children sanitizer_reports sanitizer_env preload_library/;
 
 our $top = Cwd::abs_path(__FILE__ =~ s{[^/]*$}{../../..}r);
 
@@ -32,6 +32,7 @@ my %running;                # pid => 1, ours and not yet reaped
 my %status;                 # pid => $?, once reaped
 my @dirs;
 my %ports;                  # port => handle of its lock
+my %libraries;              # name => file
 my $reports = 0;
 
 $SIG{INT} ||= sub { exit 130 };
@@ -230,6 +231,21 @@ sub slurp {
     local $/;
 
     return scalar(<$fh>) // '';
+}
+
+# Compiles t/lib/NAME.c once, and returns the file for LD_PRELOAD.
+
+sub preload_library {
+    my ($name) = @_;
+
+    return $libraries{$name} if $libraries{$name};
+
+    my $library = temp_dir() . "/$name.so";
+
+    system(split(' ', $ENV{CC} || 'cc'), qw/-shared -fPIC -o/, $library, "$top/t/lib/$name.c") == 0
+        or die "cannot compile $name.c\n";
+
+    return $libraries{$name} = $library;
 }
 
 
