@@ -57,6 +57,10 @@ package NgxQueues::Endpoint;
 #                       for http10 'close', for at 'linger', for cut 'hang'
 #     idle              a connection that is kept is closed after so many
 #                       seconds without a request
+#     idle_end          how: 'close', 'fin', 'reset', '408' (and a close), or
+#                       'drop' (as with the method of that name)
+#     idle_delay        seconds until nginx sees that close, as on a slow network.
+#                       A request that crosses it is discarded.
 #
 # accepting(CONNECTION, …): of the next connections, in order; then all is usual:
 #
@@ -111,12 +115,13 @@ sub release {
 sub down { $_[0]{helper}->call('down') }
 sub up { $_[0]{helper}->call('up') }
 
-# The open connections ignore all packets from now on, as behind a firewall that
+# The open connections ignore all data from now on, as behind a firewall that
 # has forgotten them. Returns false if the kernel does not permit that.
 
 sub drop { $_[0]{helper}->call('drop') }
 
-# all connections: { number, opened, sni, requests, closed, end }
+# all connections: { number, opened, sni, requests, closed, end, dropped (a time),
+# discarded (bytes) }
 
 sub connections { @{ $_[0]{helper}->call('connections') } }
 

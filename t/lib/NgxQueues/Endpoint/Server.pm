@@ -79,13 +79,21 @@ sub has_slot {
     return $listen && (!$config->{slots} || keys %conns < $config->{slots});
 }
 
+# SYN and RST still pass. Otherwise a later connection from the same port would hang.
+
 sub drop_packets {
     my ($c) = @_;
 
-    my $return_zero = pack 'S C C L', 6, 0, 0, 0;   # a BPF instruction
+    my @program = (
+        [0x30, 0, 0, 13],       # BPF: load the TCP flags
+        [0x45, 0, 1, 0x06],     # without SYN or RST, skip one instruction
+        [0x06, 0, 0, 0xffff],   # accept the packet
+        [0x06, 0, 0, 0],        # drop it
+    );
+    my $filter = join '', map { pack 'S C C L', @$_ } @program;
 
     return setsockopt $c->{fh}, SOL_SOCKET, SO_ATTACH_FILTER,
-                      pack 'S x![P] P', 1, $return_zero;
+                      pack 'S x![P] P', scalar @program, $filter;
 }
 
 # one certificate for each name, '' for all others
@@ -209,9 +217,32 @@ sub progress {
     if ($c->{state} eq 'steps') {
         steps($c) if $due && !$c->{blocked};
 
-    } elsif ($c->{wake} && $due) {                  # idle for long enough
-        finish($c, 'here', 'close');
+    } elsif ($c->{wake} && $due) {
+        end_idle($c);
     }
+}
+
+sub end_idle {
+    my ($c) = @_;
+
+    my ($how, $delay) = @{ $c->{behaviour} }{qw/idle_end idle_delay/};
+
+    $how //= 'close';
+
+    if ($how eq 'drop') {
+        delete $c->{wake};
+        $c->{history}{dropped} = time if drop_packets($c);
+        return;
+    }
+
+    my $timeout = "HTTP/1.1 408 Request Timeout\r\nContent-Length: 0\r\n"
+                  . "Connection: close\r\n\r\n";
+
+    @$c{qw/state discard/} = ('steps', 1);
+    $c->{steps} = [$delay ? [sleep => $delay] : (),
+                   $how eq '408' ? ([write => $timeout], [end => 'close']) : [end => $how]];
+
+    return steps($c);
 }
 
 sub handshake {
@@ -267,7 +298,12 @@ sub receive {
             return 0;
         }
 
-        $c->{in} .= $bytes if !$c->{discard};
+        if ($c->{discard}) {
+            $c->{history}{discarded} += $n;
+
+        } else {
+            $c->{in} .= $bytes;
+        }
 
         if ($pace) {
             @$c{qw/pace_until wake/} = (time + $pace->[1]) x 2;

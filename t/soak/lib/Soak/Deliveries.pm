@@ -34,7 +34,7 @@ use constant {
 sub new {
     my ($class, %options) = @_;
 
-    my $self = bless { step => 0, counted => 'inf', %options }, $class;
+    my $self = bless { counted => 'inf', %options }, $class;
 
     $self->{faults} = Soak::Faults->new(server => $self->{server},
         say => $self->{say}, look => sub { },

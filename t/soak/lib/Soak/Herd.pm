@@ -43,7 +43,7 @@ use constant {
 sub new {
     my ($class, %options) = @_;
 
-    return bless { step => 0, %options }, $class;
+    return bless { %options }, $class;
 }
 
 sub run {
