@@ -15,7 +15,7 @@
  */
 #define NGX_QUEUES_REDIS_EARLY       8
 
-/* ms after a reply until a PING follows the commands that still lack theirs */
+/* if replies pause for so many ms while others are due, a PING is sent */
 #define NGX_QUEUES_REDIS_NUDGE       100
 
 
@@ -24,6 +24,7 @@ static ngx_chain_t *ngx_queues_redis_link_chain(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_link_written(ngx_queues_redis_link_t *l);
 static ngx_int_t ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l,
     size_t len);
+static ngx_int_t ngx_queues_redis_link_ping_first(ngx_queues_redis_link_t *l);
 
 
 /* the commands of one turn of the event loop leave in a few writes */
@@ -383,7 +384,7 @@ ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l, size_t len)
 
 /*
  * If the rest of a command arrives while an earlier one blocks, as in WAIT or
- * during CLIENT PAUSE, Valkey 9 runs it only once further bytes arrive.
+ * during CLIENT PAUSE, Valkey 9.1 runs it only once further bytes arrive.
  */
 
 void
@@ -393,9 +394,7 @@ ngx_queues_redis_link_nudge_handler(ngx_event_t *ev)
 
     ngx_msec_t  idle;
 
-    static ngx_str_t  ping = ngx_string("PING");
-
-    if (ngx_queue_empty(&l->sent)) {
+    if (ngx_queue_empty(&l->sent) || l->state != NGX_QUEUES_REDIS_LINK_READY) {
         return;
     }
 
@@ -406,5 +405,45 @@ ngx_queues_redis_link_nudge_handler(ngx_event_t *ev)
         return;
     }
 
-    (void) ngx_queues_redis_link_query(l, &ping, 1, NULL);
+    if (ngx_queues_redis_link_ping_first(l) == NGX_ERROR) {
+        ngx_queues_redis_link_drop(l, "cannot write");
+    }
+}
+
+
+/* A draining connection needs the PING too, but its calls must stay unsent. */
+
+static ngx_int_t
+ngx_queues_redis_link_ping_first(ngx_queues_redis_link_t *l)
+{
+    ngx_int_t                    rc;
+    ngx_queue_t                  others;
+    ngx_queues_redis_command_t  *cmd;
+
+    static ngx_str_t  ping = ngx_string("PING");
+
+    if (!ngx_queue_empty(&l->unsent)) {
+        cmd = ngx_queue_data(ngx_queue_head(&l->unsent),
+                             ngx_queues_redis_command_t, queue);
+
+        /* not in the middle of a command */
+
+        if (cmd->pos != ngx_queues_redis_command_start(cmd)) {
+            return NGX_DECLINED;
+        }
+    }
+
+    cmd = ngx_queues_redis_command_create(&ping, 1, NULL, 0);
+    if (cmd == NULL) {
+        return NGX_DECLINED;
+    }
+
+    ngx_queues_redis_command_take(&others, &l->unsent);
+    ngx_queue_insert_tail(&l->unsent, &cmd->queue);
+
+    rc = ngx_queues_redis_link_write_some(l);
+
+    ngx_queues_redis_command_move(&l->unsent, &others);
+
+    return rc;
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# If the rest of a command arrives while an earlier one blocks, Valkey 9 runs it
+# If the rest of a command arrives while an earlier one blocks, Valkey 9.1 runs it
 # only once further bytes arrive. The relay does the same for any server.
 
 use strict;
@@ -23,7 +23,8 @@ my $link = NgxQueues::SlowLink->new(to => $primary->port, rate => 1e9);
 
 my $server = NgxQueues::Server->new(redis => 0,
     http => 'queues_redis 127.0.0.1:' . $link->port . ';
-             queues_redis_replicas all 5s; queues_redis_timeout 9s;');
+             queues_redis_replicas all 5s; queues_redis_timeout 9s;
+             queues_redis_connect_timeout 60s;');
 my $queue = NgxQueues::Queue->new($server);
 
 wait_for { send_status($queue) == 201 };
@@ -33,7 +34,23 @@ for my $command (qw/WAIT ROLE/) {
     is(send_status($queue), 201, "a send is confirmed although its $command is stuck");
 }
 
-unlike($server->error_log, qr/timed out/, 'no connection is given up');
+# A planned failover pauses writes, and then demotes the primary. The worker reads
+# all outstanding replies before it reconnects and repeats the rejected send.
+
+$primary->command(qw/CLIENT PAUSE 60000 WRITE/);
+$link->call(set => stick => 'WAIT');
+
+my $send = $queue->client->start(POST => $queue->path('/messages'), { body => 'x' });
+
+wait_for { $send->answered; $link->call('stuck') == 3 };
+$primary->command(qw/REPLICAOF 127.0.0.1 1/);
+$primary->command(qw/CLIENT UNPAUSE/);
+wait_for { $server->error_log =~ /connection for sends lost/ };
+$primary->command(qw/REPLICAOF NO ONE/);
+is(($queue->client->wait_all([$send], 20))[0]{status}, 201, 'a send is repeated after a demotion');
+
+is($link->call('stuck'), 3, 'a command was stuck in each case');
+unlike($server->error_log, qr/timed out/, 'nothing times out');
 $server->finish;
 
 done_testing;

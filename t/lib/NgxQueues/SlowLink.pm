@@ -11,6 +11,7 @@ package NgxQueues::SlowLink;
 #                                          no reply until the next call
 #     $link->call(set => stick => 'GET');  once, the bytes from this text on are
 #                                          passed on only when the client sends more
+#     $link->call('stuck');                how often that has happened
 #     $link->call('uploaded');             bytes since the last such call
 
 use strict;
@@ -45,7 +46,7 @@ sub run {
     my $control = $accept_control->();
     my $select = IO::Select->new($listener, $control->{fh});
     my (%peer, %sent, %stuck, @held);
-    my $uploaded = 0;
+    my ($uploaded, $times_stuck) = (0, 0);
 
     my $command = sub {
         my ($name, %settings) = @_;
@@ -53,6 +54,7 @@ sub run {
         %$config = (%$config, %settings);
         $select->add(grep { $_->opened } splice @held);
 
+        return $times_stuck if $name eq 'stuck';
         return $name eq 'uploaded' ? ((0 + $uploaded), $uploaded = 0)[0] : 1;
     };
 
@@ -93,6 +95,7 @@ sub run {
 
             if ($config->{stick} && $bytes =~ s/(\Q$config->{stick}\E.*)//s) {
                 $stuck{$from} = $1;
+                $times_stuck++;
                 delete $config->{stick};
             }
 
