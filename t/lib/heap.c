@@ -1,8 +1,8 @@
 
 /*
- * Preloaded into a soak's nginx: once a second, each worker appends the bytes
- * that it has allocated to HEAP_DIR/PID.  Its resident size would hide a leak,
- * because glibc keeps the memory of an earlier peak for reuse.
+ * Preloaded into a soak's nginx: at most once a second, each worker appends the
+ * bytes that it has allocated to HEAP_DIR/PID.  Its resident size would hide a
+ * leak, because glibc keeps the memory of an earlier peak for reuse.
  */
 
 #define _GNU_SOURCE

@@ -120,8 +120,7 @@ sub up { $_[0]{helper}->call('up') }
 
 sub drop { $_[0]{helper}->call('drop') }
 
-# all connections: { number, opened, sni, requests, closed, end, dropped (a time),
-# discarded (bytes) }
+# all connections: { number, opened, sni, requests, closed, end, discarded (bytes) }
 
 sub connections { @{ $_[0]{helper}->call('connections') } }
 

@@ -231,7 +231,7 @@ sub end_idle {
 
     if ($how eq 'drop') {
         delete $c->{wake};
-        $c->{history}{dropped} = time if drop_packets($c);
+        drop_packets($c) or die "the kernel permits no socket filter: $!\n";
         return;
     }
 

@@ -14,8 +14,10 @@ use Time::HiRes qw/sleep time/;
 use NgxQueues::Wait qw/scaled wait_for/;
 
 my @ENDS = qw/keep close fin reset 408 drop/;
-my @IDLE_LIMITS = (5, 15, 30);
 my $HOSTS_EACH = 12;
+
+# In seconds
+my @IDLE_LIMITS = (5, 15, 30);
 my $CLOSE_DELAY = 0.3;      # a request within it crosses the endpoint's close
 my $PROBATION = 2;          # until nginx gives up on a dropped connection
 my $SLACK = 2;              # for TCP's timers, which are coarse
@@ -105,8 +107,8 @@ sub judge {
 
     push @{ $connections{ $end_of{ $_->{sni} } } }, $_ for grep { $_->{sni} } $endpoint->connections;
 
-    printf "\n%-8s %7s %11s %12s %8s %8s %10s\n",
-        'idle end', 'events', 'handshakes', 'old, reused', 'crossed', 'dropped', 'slowest';
+    printf "\n%-8s %7s %11s %12s %14s %10s\n",
+        'idle end', 'events', 'handshakes', 'old, reused', 'had to resend', 'slowest';
 
     for my $end (@ENDS) {
         $self->judge_end($end, [grep { $_->{host}{end} eq $end } @events], $connections{$end} // []);
@@ -121,7 +123,8 @@ sub judge_end {
     my ($self, $end, $events, $connections) = @_;
 
     my $problem = $self->{problem};
-    my ($reused, $slowest) = (0, 0);
+    my $reused = 0;
+    my @delays;
 
     for my $event (@$events) {
         my ($arrival, @repeats) = @{ $event->{arrivals} };
@@ -138,20 +141,23 @@ sub judge_end {
             if $arrival->{idle} > $KEPT + scaled(1);
 
         $reused++ if $arrival->{idle} >= 5;
-        $slowest = max $slowest, $arrival->{time} - $event->{sent};
+        push @delays, $arrival->{time} - $event->{sent};
     }
 
-    my $crossed = grep { $_->{discarded} } @$connections;
-    my $dropped = grep { $_->{dropped} } @$connections;
+    # Requests that crossed a close, or that waited on a dropped connection
 
-    printf "%-8s %7d %11d %12d %8d %8d %8.2f s\n",
-        $end, scalar @$events, scalar @$connections, $reused, $crossed, $dropped, $slowest;
+    my $resent = $end eq 'drop' ? grep { $_ >= $PROBATION } @delays
+                                : grep { $_->{discarded} } @$connections;
+    my $slowest = max 0, @delays;
+
+    printf "%-8s %7d %11d %12d %14d %8.2f s\n",
+        $end, scalar @$events, scalar @$connections, $reused, $resent, $slowest;
 
     $problem->(slow => "$end: an event took $slowest s")
         if $slowest > ($end eq 'drop' ? $PROBATION : $CLOSE_DELAY) + scaled($SLACK);
     $problem->(untested => "$end: no old connection was reused") if !$reused;
-    $problem->(untested => "$end: no request met that end")
-        if $end ne 'keep' && !$crossed && !$dropped;
+    $problem->(untested => "$end: no request had to be resent")
+        if $end ne 'keep' && !$resent;
 
     return;
 }

@@ -1,8 +1,9 @@
 package Soak::Resources;
 
-# Checks that the workers' allocated memory and open files return to the level
-# of their start, once nginx has closed its idle connections. A part of
-# t/soak/push.
+# Checks that the workers' allocated memory and open files return to their level
+# at startup, once nginx has closed its idle connections. It sees only what the
+# workers have leaked since the last kill or reload: about 6,000 deliveries and
+# 1,000 connections. A part of t/soak/push.
 
 use strict;
 use warnings;
@@ -20,7 +21,7 @@ my $EXTRA_KB = 512;
 my $EXTRA_FILES = 3;
 
 # An idle connection to an endpoint stays for 55 seconds, and a client's for 75.
-my $IDLE_SECONDS = 80;
+my ($ENDPOINT_IDLE, $CLIENT_IDLE) = (55, 75);
 
 sub new {
     my ($class, %options) = @_;
@@ -92,7 +93,8 @@ sub judge {
 
     $self->{say}->(describe($_)) for $self->levels;
 
-    wait_at_most { all { $self->has_returned($_) } $self->levels } $IDLE_SECONDS;
+    sleep $ENDPOINT_IDLE + 3;
+    wait_at_most { all { $self->has_returned($_) } $self->levels } $CLIENT_IDLE - $ENDPOINT_IDLE;
 
     for my $level ($self->levels) {
         $self->{say}->(describe($level));
