@@ -45,6 +45,7 @@ struct ngx_queues_redis_command_s {
     unsigned                    durable:1;  /* OK only after WAIT's */
     unsigned                    call:1;     /* of a function */
     unsigned                    send:1;     /* stores messages */
+    unsigned                    nudge:1;    /* a PING that frees others */
     unsigned                    again:1;    /* was refused once by what was no
                                                primary */
 };

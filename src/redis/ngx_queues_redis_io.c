@@ -24,6 +24,7 @@ static ngx_chain_t *ngx_queues_redis_link_chain(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_link_written(ngx_queues_redis_link_t *l);
 static ngx_int_t ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l,
     size_t len);
+static ngx_uint_t ngx_queues_redis_link_needs_nudge(ngx_queues_redis_link_t *l);
 static ngx_int_t ngx_queues_redis_link_ping_first(ngx_queues_redis_link_t *l);
 
 
@@ -394,7 +395,9 @@ ngx_queues_redis_link_nudge_handler(ngx_event_t *ev)
 
     ngx_msec_t  idle;
 
-    if (ngx_queue_empty(&l->sent) || l->state != NGX_QUEUES_REDIS_LINK_READY) {
+    if (l->state != NGX_QUEUES_REDIS_LINK_READY
+        || !ngx_queues_redis_link_needs_nudge(l))
+    {
         return;
     }
 
@@ -408,6 +411,29 @@ ngx_queues_redis_link_nudge_handler(ngx_event_t *ev)
     if (ngx_queues_redis_link_ping_first(l) == NGX_ERROR) {
         ngx_queues_redis_link_drop(l, "cannot write");
     }
+}
+
+
+/* Over a slow link, PINGs for the sake of earlier ones would never end. */
+
+static ngx_uint_t
+ngx_queues_redis_link_needs_nudge(ngx_queues_redis_link_t *l)
+{
+    ngx_queue_t                 *q;
+    ngx_queues_redis_command_t  *cmd;
+
+    for (q = ngx_queue_head(&l->sent);
+         q != ngx_queue_sentinel(&l->sent);
+         q = ngx_queue_next(q))
+    {
+        cmd = ngx_queue_data(q, ngx_queues_redis_command_t, queue);
+
+        if (!cmd->nudge) {
+            return 1;
+        }
+    }
+
+    return 0;
 }
 
 
@@ -437,6 +463,8 @@ ngx_queues_redis_link_ping_first(ngx_queues_redis_link_t *l)
     if (cmd == NULL) {
         return NGX_DECLINED;
     }
+
+    cmd->nudge = 1;
 
     ngx_queues_redis_command_take(&others, &l->unsent);
     ngx_queue_insert_tail(&l->unsent, &cmd->queue);

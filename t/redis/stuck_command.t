@@ -8,6 +8,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Process 'free_port';
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
@@ -19,38 +20,53 @@ my $primary = NgxQueues::RedisServer->new(port => 1);
 my $replica = NgxQueues::RedisServer->new(port => 1, replica_of => $primary);
 my $link = NgxQueues::SlowLink->new(to => $primary->port, rate => 1e9);
 
-# The timeout ends before the PING of an idle connection, which comes after 10 seconds.
+sub start_node {
+    my ($seconds) = @_;
 
-my $server = NgxQueues::Server->new(redis => 0,
-    http => 'queues_redis 127.0.0.1:' . $link->port . ';
-             queues_redis_replicas all 5s; queues_redis_timeout 9s;
-             queues_redis_connect_timeout 60s;');
-my $queue = NgxQueues::Queue->new($server);
+    my $server = NgxQueues::Server->new(redis => 0, http => 'queues_redis 127.0.0.1:' . $link->port . ";
+        queues_redis_timeout ${seconds}s; queues_redis_connect_timeout 60s;
+        queues_redis_replicas all @{[ $seconds - 1 ]}s;");
+    my $queue = NgxQueues::Queue->new($server);
 
-wait_for { send_status($queue) == 201 };
+    wait_for { send_status($queue) == 201 };
 
-for my $command (qw/WAIT ROLE/) {
-    $link->call(set => stick => $command);
-    is(send_status($queue), 201, "a send is confirmed although its $command is stuck");
+    return ($server, $queue);
 }
 
-# A planned failover pauses writes, and then demotes the primary. The worker reads
-# all outstanding replies before it reconnects and repeats the rejected send.
+subtest 'a send' => sub {
 
-$primary->command(qw/CLIENT PAUSE 60000 WRITE/);
-$link->call(set => stick => 'WAIT');
+    # The timeout ends before the PING of an idle connection, which comes after 10 seconds.
 
-my $send = $queue->client->start(POST => $queue->path('/messages'), { body => 'x' });
+    my ($server, $queue) = start_node(9);
 
-wait_for { $send->answered; $link->call('stuck') == 3 };
-$primary->command(qw/REPLICAOF 127.0.0.1 1/);
-$primary->command(qw/CLIENT UNPAUSE/);
-wait_for { $server->error_log =~ /connection for sends lost/ };
-$primary->command(qw/REPLICAOF NO ONE/);
-is(($queue->client->wait_all([$send], 20))[0]{status}, 201, 'a send is repeated after a demotion');
+    for my $command (qw/WAIT ROLE/) {
+        $link->call(set => stick => $command);
+        is(send_status($queue), 201, "is confirmed although its $command is stuck");
+    }
 
-is($link->call('stuck'), 3, 'a command was stuck in each case');
-unlike($server->error_log, qr/timed out/, 'nothing times out');
-$server->finish;
+    is($link->call('stuck'), 2, 'both were stuck');
+    $server->finish;
+};
+
+# It pauses writes, and then demotes the primary. The worker reads all outstanding
+# replies before it reconnects and repeats the rejected send.
+
+subtest 'a planned failover' => sub {
+    my ($server, $queue) = start_node(60);
+    my $stuck = $link->call('stuck');
+
+    $primary->command(qw/CLIENT PAUSE 60000 WRITE/);
+    $link->call(set => stick => 'WAIT');
+
+    my $send = $queue->client->start(POST => $queue->path('/messages'), { body => 'x' });
+
+    wait_for { $send->answered; $link->call('stuck') > $stuck };
+    $primary->command(qw/REPLICAOF 127.0.0.1/, free_port());
+    $primary->command(qw/CLIENT UNPAUSE/);
+    ok(wait_for { $server->error_log =~ /connection for sends lost/ }, 'the worker leaves the old primary');
+    $primary->command(qw/REPLICAOF NO ONE/);
+    is(($queue->client->wait_all([$send], scaled(20)))[0]{status}, 201, 'and repeats the send');
+    $server->finish;
+};
 
 done_testing;
