@@ -52,6 +52,7 @@ sub endpoints {
             return 200;
         }
         location /flaky {
+            keepalive_timeout 0;
             if (!-f %%DIR%%/hang) { return 200; }
             proxy_pass http://127.0.0.1:${\ $silent->sockport};
         }
@@ -155,7 +156,9 @@ sub measure {
     row('nginx CPU per raw delivery, kept connection', values => [micro(cost($endpoints, 'kept', '/'))]);
     row('One raw event at a time, from its send to its ack', cpu => [lone_cost($endpoints)]);
 
-    subscribe($endpoints, "c$_", $_ <= HANGING ? '/flaky' : '/') for 1 .. ENDPOINTS;
+    # Without closes, each round would use the connections of the previous one.
+
+    subscribe($endpoints, "c$_", $_ <= HANGING ? '/flaky' : '/close') for 1 .. ENDPOINTS;
 
     # The first round fills the DNS cache.
 
