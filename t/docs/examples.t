@@ -417,7 +417,21 @@ subtest 'several-nodes' => sub {
     like($r->{head}, qr/^Retry-After: 1\r$/mi, 'with a time');
     is($r->{json}{error}, 'unavailable', 'in the form of the API');
 
+    # Redis 7.0 loads its append-only file with the permissions of the user "default".
+
     $e->nginx_start($_) for qw/node1 node2/;
+    wait_for { $e->curl("$url$P/queues", @key, body('{"name":"kept"}'))->{status} == 201 };
+    $call->('kept/messages', qq({"body":"$_"})) for 1 .. 3;
+
+    $e->stop('redis');
+    $e->redis_start('redis');
+    wait_for { $e->redis_cli('redis', 'INFO', 'replication') =~ /(state=online.*){2}/s };
+    wait_for { ($r = $call->('kept/messages/receive', '{"maxMessages":10}'))->{status} != 503 };
+
+    is(join(' ', map { $_->{body} } @{ $r->{json}{messages} }), '1 2 3',
+       'a restart of Redis keeps the messages');
+    like($e->redis_cli('redis', qw/AUTH default any/), qr/^WRONGPASS/,
+         'nobody can log in as "default"');
 
     # the primary dies, its replica takes over; the name is a port here
 
