@@ -8,7 +8,7 @@ import { describe, it } from "node:test"
 import { BULLMQ, HOUR, dataOf, event, fail, gate, ours, pick, proxied } from "../packages/bullmq/helpers.mjs"
 import { Queue as PackageQueue, require } from "../packages/node/helpers.mjs"
 
-const { NODE_PATH, RELEASE_DIR, SINCE_0_9 } = process.env
+const { NODE_PATH, RELEASE_DIR, SINCE_0_9, SINCE_0_10 } = process.env
 const YEARLY = { pattern: "0 3 29 2 *", tz: "Europe/Berlin" }
 
 symlinkSync(dirname(require.resolve(`${BULLMQ}/package.json`)), `${NODE_PATH}/bullmq-original`)
@@ -165,6 +165,22 @@ for (const [title, ...libraries] of [["release to current", release, current], [
       const types = []
       await event(work(fail, { settings: { backoffStrategy: (attemptsMade, type) => { types.push(type); return HOUR } } }), "failed")
       assert.deepEqual([types, await queue.getJobState("j")], [["own"], "delayed"])
+    })
+
+    if (!SINCE_0_10) return
+
+    it("a job is removed after the other version has changed its delay", async (test) => {
+      const [{ queue }, { queue: other }] = share(test, libraries)
+      await queue.add("a", 1, { jobId: "j", delay: HOUR })
+      await (await other.getJob("j")).changeDelay(2 * HOUR)
+      await queue.remove("j")
+      assert.equal(await other.getJob("j"), undefined)
+    })
+
+    it("a scheduler whose id is a number is found and removed", async (test) => {
+      const [{ queue }, { queue: other }] = share(test, libraries)
+      await queue.upsertJobScheduler(7, YEARLY)
+      assert.deepEqual([(await other.getJobScheduler(7)).key, await other.removeJobScheduler(7), await queue.getJobSchedulers()], ["7", true, []])
     })
   })
 }

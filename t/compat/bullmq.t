@@ -17,6 +17,7 @@ my $server = NgxQueues::Server->new(workers => 2);
 
 local $ENV{RELEASE_DIR} = release_dir();
 local $ENV{SINCE_0_9} = release_at_least('0.9.0') ? 1 : '';
+local $ENV{SINCE_0_10} = release_at_least('0.10.0') ? 1 : '';
 
 node_test_ok($server, '../compat/bullmq');
 

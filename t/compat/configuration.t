@@ -110,8 +110,9 @@ if (release_at_least('0.6.0')) {
     my $guide = released('docs/deploy.md');
     my ($http, $locations) = $guide =~ /queues\.conf <<'END'\n(.*?)^END$/msg;
 
-    # Since 0.9.0, the guide writes this line to a separate file.
+    # Since 0.9.0, the guide writes this line to a separate file. Since 0.10.0, queues-setup does.
 
+    $http = "queues_redis unix:/run/redis-queues/redis.sock;\n$http" if $guide =~ /^queues-setup/m;
     $http = "$1\n$http" if $guide =~ /echo '(queues_redis [^']+)' >/;
 
     my $setup = join '', $http =~ /^(queues_(?:redis|secret_file|api_keys) .*\n)/mg;

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # The packaged setup, backup and restore through upgrades, removals and a rollback, and
-# on the installations of 0.9.0 and 0.8.0. Containers run the manual's commands.
+# on the installations of 0.8.0 to 0.10.0. Containers run the manual's commands.
 
 use strict;
 use warnings;
@@ -110,6 +110,30 @@ END
     like($machine->sh('systemctl show -p ExecStartPre redis-server@queues'), qr{/usr/local/sbin/queues-trim-aof .*status=0\b},
          'and so does the repair');
     $machine->eventually('queuectl receive kept --ack --raw', qr/\Adurable$/, 'nginx still has the socket');
+};
+
+subtest 'an installation of 0.10.0' => sub {
+    my $machine = NgxQueues::ContainerDeployment->new(release('0.10.0'));
+
+    $machine->follow;
+    $machine->sh('queuectl queues create kept; queuectl send kept durable');
+
+    my $snapshot = $machine->back_up;
+    my $before = $machine->sh("$CHECKSUMS; $REDIS_PROCESS");
+
+    $machine->bring;
+    $machine->sh(upgrade_step(qr/^service nginx upgrade/m));
+    is($machine->sh("$CHECKSUMS; $REDIS_PROCESS"), $before, 'the upgrade changes no configuration');
+    has_backups($machine, 'and keeps the backups');
+
+    $machine->sh('queuectl queues delete kept --yes');
+    $machine->restore($snapshot);
+    $machine->eventually('queuectl receive kept --ack --raw', qr/\Adurable$/, 'its backup has the message');
+
+    $machine->bring(release('0.10.0'));
+    $machine->sh('apt-get install --allow-downgrades ./*.deb; systemctl restart nginx');
+    $machine->eventually('queuectl queues get kept --json', qr/"counts"/, 'a rollback keeps the queue');
+    has_backups($machine, 'and the backups');
 };
 
 subtest "0.9.0's commands with this package" => sub {

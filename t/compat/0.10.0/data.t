@@ -1,0 +1,10 @@
+#!/usr/bin/perl
+
+# t/compat/data.t against version 0.10.0.
+
+use strict;
+use warnings;
+
+use NgxQueues::Release 'run_against';
+
+run_against('0.10.0');
