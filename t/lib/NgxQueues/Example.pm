@@ -269,6 +269,7 @@ sub redis {
     mkdir "$dir/var/lib/$name";
     $text =~ s{^dir .*}{dir $dir/var/lib/$name}m;
     $text =~ s{^((?:pid|log)file) .*/}{$1 $dir/run/redis/$name-}mg;
+    $text =~ s{^unixsocket .*/\Kredis\.sock}{$name.sock}m;
     $text = $options{change}->($text) if $options{change};
     spurt("$dir/etc/redis/$name.conf", $text);
 

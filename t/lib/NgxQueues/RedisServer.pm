@@ -10,12 +10,15 @@ package NgxQueues::RedisServer;
 # further options: ['--maxmemory', '10mb']), port_only (no Unix socket),
 # replica_of (another one, with a port: this one is a replica of it), start
 # (0: do not start yet), file (a configuration file), clock (1, or an
-# NgxQueues::Clock to share: Redis runs on that clock, $redis->clock).
+# NgxQueues::Clock to share: Redis runs on that clock, $redis->clock), user (the
+# ACL user that has the password, instead of requirepass), own_persistence (1:
+# only the file and config decide what Redis saves).
 #
 #     $redis->advance(30);             moves that clock forward, in seconds
 #     $redis->stop; $redis->cont;      SIGSTOP, SIGCONT
 #     $redis->written;                 waits until all of it is in the file
 #                                      (aof): a kill loses nothing of it
+#     $redis->rewrite_aof;             and waits until that has finished
 #     $redis->kill;                    SIGKILL
 #     $redis->shutdown;                SIGTERM: writes what it has to
 #     $redis->start;                   after kill or shutdown, on the same data;
@@ -117,12 +120,15 @@ sub start {
 
     my $dir = $self->{dir};
     my @options = (
-        '--dir' => $dir, '--daemonize' => 'no', '--save' => '',
+        '--dir' => $dir, '--daemonize' => 'no',
         '--logfile' => "$dir/redis.log", '--bind' => '127.0.0.1',
         '--port' => $self->{port} || 0, '--maxclients' => 4000,
-        '--appendonly' => $self->{aof} ? 'yes' : 'no',
-        '--appendfsync' => 'everysec', '--repl-diskless-sync-delay' => 0,
+        '--repl-diskless-sync-delay' => 0,
     );
+
+    push @options, '--save' => '', '--appendfsync' => 'everysec',
+                   '--appendonly' => $self->{aof} ? 'yes' : 'no'
+        if !$self->{own_persistence};
 
     if (my $primary = $self->{replica_of}) {
         push @options, '--replicaof' => "127.0.0.1 $primary->{port}";
@@ -137,7 +143,7 @@ sub start {
     push @options, '--unixsocket' => $self->{socket},
                    '--unixsocketperm' => '777' if $self->{socket};
     push @options, '--requirepass' => $self->{password}
-        if defined $self->{password};
+        if defined $self->{password} && !$self->{user};
 
     if (my $tls = $self->{tls}) {
         push @options, '--tls-port' => $self->{tls_port},
@@ -189,6 +195,7 @@ sub cli {
 
     if ($pid == 0) {
         open STDERR, '>&', \*STDOUT;
+        unshift @command, '--user', $self->{user} if $self->{user};
         exec 'redis-cli', $self->where, @command or POSIX::_exit(127);
     }
 
@@ -212,7 +219,7 @@ sub client {
         || "127.0.0.1:$self->{port}", %more);
 
     if (defined $self->{password}) {
-        my $reply = $redis->call('AUTH', $self->{password});
+        my $reply = $redis->call('AUTH', $self->{user} // (), $self->{password});
         die "AUTH: $reply" if ref $reply;
     }
 
@@ -327,6 +334,18 @@ sub written {
         my $info = $self->cli(qw/INFO persistence/);
         $info =~ /aof_buffer_length:0\r/ && $info =~ /aof_pending_bio_fsync:0\r/
     } 10 or die "Redis does not write its file\n";
+}
+
+sub rewrite_aof {
+    my ($self) = @_;
+
+    $self->command('BGREWRITEAOF');
+
+    wait_for {
+        $self->cli(qw/INFO persistence/) !~ /aof_rewrite_(?:in_progress|scheduled):1/
+    } or die "Redis does not finish the rewrite\n";
+
+    return;
 }
 
 sub kill {

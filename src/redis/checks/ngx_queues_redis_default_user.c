@@ -1,0 +1,176 @@
+
+/*
+ * The check default_user.  Redis stores a function with several writes as a
+ * transaction.  While older servers load the AOF, they check each transaction
+ * against the user "default", and skip the commands that it may not run:
+ * https://github.com/redis/redis/issues/14541
+ */
+
+#include "ngx_queues_redis_inspect.h"
+#include "../ngx_queues_redis_text.h"
+
+
+/* ms; a repair changes no counter of INFO, but must end the alert */
+#define NGX_QUEUES_REDIS_DEFAULT_USER_RECHECK  60000
+
+#define NGX_QUEUES_REDIS_DEFAULT_USER_BIT                                     \
+    ngx_queues_check_bit(NGX_QUEUES_CHECK_DEFAULT_USER)
+
+
+static void ngx_queues_redis_default_user_loading_done(void *data,
+    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_default_user_dry_run_done(void *data,
+    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_default_user_without_dry_run(
+    ngx_queues_redis_link_t *l);
+
+
+void
+ngx_queues_redis_default_user_info(ngx_queues_redis_shard_t *shard,
+    ngx_str_t *info)
+{
+    off_t                             unexpected;
+    ngx_uint_t                        skipped;
+    ngx_queues_redis_inspect_t       *inspect;
+    ngx_queues_redis_default_user_t  *state;
+
+    inspect = shard->inspect;
+    state = &inspect->default_user;
+
+    /* these are errors of commands from the AOF or a primary, not a client */
+
+    unexpected = ngx_queues_redis_text_number(info,
+                                             "\nunexpected_error_replies:", CR);
+    skipped = (unexpected > 0 && inspect->denied_replies > 0);
+
+    if (skipped
+        || ngx_queues_redis_text_number(info, "\naof_enabled:", CR) == 0)
+    {
+        state->decided_by_info = 1;
+
+        /* this claims no loss: a former replica may have all its data again */
+
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_DEFAULT_USER,
+                                     skipped, "this server skipped stored "
+                                     "writes when it started");
+        return;
+    }
+
+    if (state->decided_by_info
+        || ((inspect->failed & ~inspect->unknown
+             & NGX_QUEUES_REDIS_DEFAULT_USER_BIT)
+            && ngx_current_msec - state->probed_at
+               >= NGX_QUEUES_REDIS_DEFAULT_USER_RECHECK))
+    {
+        inspect->probe_due = 1;
+    }
+
+    state->decided_by_info = 0;
+}
+
+
+void
+ngx_queues_redis_default_user_probe(ngx_queues_redis_link_t *l,
+    ngx_uint_t has_functions)
+{
+    ngx_queues_redis_default_user_t  *state;
+
+    state = &l->shard->inspect->default_user;
+    state->probed_at = ngx_current_msec;
+
+    if (state->decided_by_info) {
+        ngx_queues_redis_probe_writes(l);
+        return;
+    }
+
+    if (!has_functions
+        || ngx_queues_redis_probe_call(l, "check_loading",
+                                     ngx_queues_redis_default_user_loading_done)
+           != NGX_OK)
+    {
+        ngx_queues_redis_default_user_without_dry_run(l);
+    }
+}
+
+
+static void
+ngx_queues_redis_default_user_loading_done(void *data,
+    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_redis_link_t *l = data;
+
+    /* ACL GETUSER would show more, but also reveals password hashes */
+
+    static ngx_str_t  args[] = {
+        ngx_string("ACL"), ngx_string("DRYRUN"), ngx_string("default"),
+        ngx_string("XDEL"), ngx_string("ngxq:projects"), ngx_string("0")
+    };
+
+    if (reply == NULL) {
+        return;
+    }
+
+    if (ngx_queues_text_is(&reply->str, "safe")) {
+        ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_DEFAULT_USER, 0,
+                                     "");
+        ngx_queues_redis_probe_writes(l);
+        return;
+    }
+
+    if (!ngx_queues_text_is(&reply->str, "dry_run")
+        || l->shard->inspect->default_user.dry_run_failed
+        || ngx_queues_redis_link_query(l, args,
+                                     sizeof(args) / sizeof(ngx_str_t),
+                                     ngx_queues_redis_default_user_dry_run_done)
+           != NGX_OK)
+    {
+        ngx_queues_redis_default_user_without_dry_run(l);
+    }
+}
+
+
+static void
+ngx_queues_redis_default_user_dry_run_done(void *data,
+    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_redis_link_t *l = data;
+
+    if (reply == NULL) {
+        return;
+    }
+
+    if (rc != NGX_QUEUES_REDIS_OK) {
+
+        /* each error reply would make the next probe due */
+
+        l->shard->inspect->default_user.dry_run_failed = 1;
+        ngx_queues_redis_default_user_without_dry_run(l);
+        return;
+    }
+
+    ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_DEFAULT_USER,
+                                 !ngx_queues_text_is(&reply->str, "OK"),
+                                 "\"default\" may not write ngxq:* keys");
+    ngx_queues_redis_probe_writes(l);
+}
+
+
+/* If the module itself is "default", missing_commands covers that user. */
+
+static void
+ngx_queues_redis_default_user_without_dry_run(ngx_queues_redis_link_t *l)
+{
+    ngx_str_t  *user;
+
+    user = &l->conf->login.user;
+
+    if (user->len == 0 || ngx_queues_text_is(user, "default")) {
+        ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_DEFAULT_USER, 0,
+                                     "");
+
+    } else {
+        l->shard->inspect->unknown |= NGX_QUEUES_REDIS_DEFAULT_USER_BIT;
+    }
+
+    ngx_queues_redis_probe_writes(l);
+}
