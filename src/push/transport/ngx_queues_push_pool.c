@@ -357,6 +357,20 @@ ngx_queues_push_pool_keep(ngx_queues_push_attempt_t *a)
         return NGX_DECLINED;
     }
 
+    /*
+     * Retries must be able to reach another server of the endpoint.  Closing
+     * after every failure would cost each rejected message a handshake.
+     */
+
+    if (a->response.status.code >= NGX_HTTP_SPECIAL_RESPONSE) {
+
+        if (ngx_current_msec - kept->opened >= NGX_QUEUES_PUSH_IDLE) {
+            return NGX_DECLINED;
+        }
+
+        a->response.idle = ngx_min(a->response.idle, NGX_QUEUES_PUSH_IDLE);
+    }
+
     if (ngx_queues_push_pool_n == ngx_queues_push_pool_max) {
         ngx_queues_push_pool_close(ngx_queues_push_pool_oldest());
     }
@@ -453,7 +467,7 @@ ngx_queues_push_pool_create(ngx_queues_push_attempt_t *a)
     kept->bucket = ngx_queues_push_pool_bucket(a);
     kept->by_address = ngx_queues_push_pool_by_address(addr);
     kept->connection = c;
-    kept->opened = a->started;
+    kept->opened = a->started + a->waited;
     kept->socklen = addr->socklen;
     ngx_memcpy(&kept->sockaddr, addr->sockaddr, addr->socklen);
 
