@@ -53,6 +53,12 @@ start_backup_timer() {
     systemctl start "$BACKUP_TIMER" || die "$BACKUP_TIMER does not start; see \"systemctl status $BACKUP_TIMER\"."
 }
 
+report_stopped_backups() {
+    if is_enabled "$BACKUP_TIMER" && ! is_active "$BACKUP_TIMER"; then
+        warn "the backups are still stopped. If you restore none of them, run \"systemctl start $BACKUP_TIMER\"."
+    fi
+}
+
 report_backups() {
     if ! is_enabled "$BACKUP_TIMER"; then
         echo 'This machine makes no backups. If it runs the Redis, see "Start the backups" in' \

@@ -6,7 +6,6 @@
 # data, the backups and the backlog directory. So those are read and written as their
 # owner, and nothing from them is evaluated, not even as arithmetic.
 
-set -eu -o pipefail
 shopt -s inherit_errexit
 
 export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin

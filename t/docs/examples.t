@@ -433,6 +433,11 @@ subtest 'several-nodes' => sub {
     like($e->redis_cli('redis', qw/AUTH default any/), qr/^WRONGPASS/,
          'nobody can log in as "default"');
 
+    like($e->script('a backup', <<"END"), qr/dump-\w+\.rdb$/, 'the user "admin" makes a backup');
+REDIS_SOCKET=/run/redis/redis.sock BACKLOG_DIR=/var/lib/nginx/queues \\
+    REDISCLI_AUTH=\$ADMIN REDIS_CLI_OPTIONS='--user admin' '$top/src/systemd/queues-backup' /var/backups/queues
+END
+
     # the primary dies, its replica takes over; the name is a port here
 
     $e->kill('redis');

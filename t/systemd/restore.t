@@ -47,6 +47,18 @@ subtest 'the list' => sub {
     like($host->sh('queues-restore bad'), qr/\A.*\n(?:2026-01-0\d 00:00:00 +unusable .*\n){4}unknown +\d+ .*a\\;b\.rdb\n/,
          'marks the unusable ones, and quotes a name');
     is($host->sh('state'), $before, 'and restores none');
+
+    is($host->sh('queues-restore >/dev/null'), '', 'it has no warning');
+    like($host->sh('systemctl stop queues-backup.timer; queues-restore >/dev/null; systemctl start queues-backup.timer'),
+         qr/\A.*the backups are still stopped.*systemctl start queues-backup\.timer.*\n\z/, 'unless the timer is stopped');
+};
+
+subtest 'a program without common.sh' => sub {
+    $host->sh('cp -r systemd incomplete; rm incomplete/common.sh');
+
+    for my $command ('queues-setup', $restore, "$restore --backlog-only") {
+        like($host->sh("incomplete/$command || echo status \$?"), qr{\A.*/common\.sh: No such file.*\nstatus 1\n\z}, $command);
+    }
 };
 
 subtest 'bad arguments' => sub {

@@ -146,6 +146,39 @@ subtest 'an installation of 0.9.0, and its replacement' => sub {
          'a new backup has the files of another backlog directory');
 };
 
+subtest 'a Redis server whose nginx serves no queues' => sub {
+    my $host = NgxQueues::SystemdHost->new;
+    my $choices = qr/"--unit redis-server\@queues" creates.*"--unit redis-server" .*replaces an application's data/;
+    my $login = 'REDISCLI_AUTH=sesame REDIS_CLI_OPTIONS="--user admin"';
+
+    $host->sh(<<"END");
+printf '%s\n' 'user default off ~* &* +\@all' 'user admin on >sesame ~* &* +\@all' >>$MAIN_CONF
+printf '%s\n' $login >/etc/redis/login
+printf '[Service]\nEnvironmentFile=/etc/redis/login\n' | install -D /dev/stdin /etc/systemd/system/queues-backup.service.d/login.conf
+install -d -m 700 -o redis -g redis /var/backups/queues
+systemctl enable --now queues-backup.timer redis-server
+$login redis-cli --user admin set key saved
+END
+    my $restore = 'queues-restore --yes ' . $host->line('back_up');
+
+    $host->rejects($restore, $choices, 'with backups, it needs --unit');
+    $host->sh("systemctl disable --now queues-backup.timer; echo 'appendonly yes' >>$MAIN_CONF; systemctl restart redis-server");
+    $host->rejects($restore, $choices, 'and also with an append-only file');
+
+    is($host->sh("export $login; $restore --unit redis-server >/dev/null; redis-cli --user admin get key"), "saved\n",
+       "the backup and the restore work with an ACL user");
+
+    my $has_instance = sub { return $host->sh("$_[0] >/dev/null; redis get key") eq "saved\n" };
+
+    ok($has_instance->("$restore --unit redis-server\@queues"), 'the other choice creates the instance');
+
+    my $remove_instance = 'rm /etc/nginx/conf.d/queues-redis.conf; become_new_machine';
+
+    ok($has_instance->("$remove_instance; write_queues_conf; $restore"), 'so does a restore for an nginx with an API');
+    ok($has_instance->("rm -r /etc/nginx/conf.d/queues.conf /var/lib/redis/appendonlydir; $remove_instance; $restore"),
+       'and one on a fresh machine');
+};
+
 # backup.md's "Cluster and Sentinel", from a clone on a machine without nginx
 
 for my $mode (qw/replication cluster/) {

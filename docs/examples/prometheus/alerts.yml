@@ -397,3 +397,19 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of push deliveries fail ({{ $labels.api }})"
           description: "For webhooks, run 'queuectl subscriptions list'. For Pub/Sub, read the error log at level info. See docs/webhooks/send.md#failed-push-deliveries."
+
+  # This needs node_exporter's systemd collector on each machine that makes backups.
+  - name: queues-backups
+    rules:
+      # Without "activating", each hourly run would reset the alert.
+      - alert: QueuesBackupFailing
+        expr: >
+          max by (instance) (
+            node_systemd_unit_state{name="queues-backup.service", state=~"failed|activating"}
+            or node_systemd_unit_state{name="queues-backup.timer", state="inactive"}) == 1
+        for: 90m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backups on {{ $labels.instance }} fail or are stopped"
+          description: "Run 'systemctl status queues-backup.service queues-backup.timer' there. See docs/operate/backup.md."

@@ -848,3 +848,35 @@ tests:
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[25m])
         eval_time: 25m
+
+  - name: backups that fail twice or are stopped, but not one that fails once
+    interval: 1m
+    input_series:
+      - series: node_systemd_unit_state{instance="twice", name="queues-backup.service", state="failed"}
+        values: 1x59 0x1 1x40
+      - series: node_systemd_unit_state{instance="twice", name="queues-backup.service", state="activating"}
+        values: 0x59 1x1 0x40
+      - series: node_systemd_unit_state{instance="once", name="queues-backup.service", state="failed"}
+        values: 1x59 0x42
+      - series: node_systemd_unit_state{instance="once", name="queues-backup.service", state="activating"}
+        values: 0x59 1x1 0x40
+      - series: node_systemd_unit_state{instance="once", name="queues-backup.service", state="inactive"}
+        values: 0x61 1x40
+      - series: node_systemd_unit_state{instance="once", name="queues-backup.timer", state="inactive"}
+        values: 0x102
+      - series: node_systemd_unit_state{instance="stopped", name="queues-backup.timer", state="inactive"}
+        values: 1x102
+    alert_rule_test:
+      - alertname: QueuesBackupFailing
+        eval_time: 89m
+      - alertname: QueuesBackupFailing
+        eval_time: 91m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: twice }
+            exp_annotations:
+              summary: The backups on twice fail or are stopped
+              description: Run 'systemctl status queues-backup.service queues-backup.timer' there. See docs/operate/backup.md.
+          - exp_labels: { severity: warning, instance: stopped }
+            exp_annotations:
+              summary: The backups on stopped fail or are stopped
+              description: Run 'systemctl status queues-backup.service queues-backup.timer' there. See docs/operate/backup.md.

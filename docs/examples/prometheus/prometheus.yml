@@ -22,3 +22,11 @@ scrape_configs:
       - targets:
           - 10.0.0.11:8081
           - 10.0.0.12:8081
+
+  # node_exporter on the Redis servers, for QueuesBackupFailing
+  - job_name: node
+    static_configs:
+      - targets:
+          - 10.0.0.20:9100
+          - 10.0.0.21:9100
+          - 10.0.0.22:9100
