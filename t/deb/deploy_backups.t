@@ -58,8 +58,8 @@ END
 
     for (1 .. 24) {
         $results .= $machine->sh(<<'END');
-head -n 400 bodies | queuectl send passing --lines >/dev/null
-queuectl queues purge passing --yes >/dev/null
+head -n 400 bodies | queuectl -q send passing --lines >/dev/null
+queuectl -q queues purge passing --yes >/dev/null
 systemctl reset-failed
 systemctl start queues-backup 2>/dev/null && printf + || printf -
 END

@@ -61,6 +61,10 @@ $redis->command('HSET', 'ngxq:{acme/shop}:bh', id => '5f3a9c01',
     a1 => '0 1000', a2 => '4096 1000', a3 => '4096 1000 released',
     a4 => '4096 1000 7,900,1000', 'k:a4' => '2000 ,');
 
+$redis->command(qw/ACL SETUSER default -config/);
+like(backup(), qr/^1 .*allow CONFIG GET/s, 'a denied CONFIG GET is named');
+$redis->command(qw/ACL SETUSER default +config/);
+
 like(backup(), qr/^0 /, 'new, released and fully pruned folders need no directory');
 
 $redis->command('HSET', 'ngxq:{acme/shop}:bh', b1 => '4096 1000 7,900,1000 8,950,950',

@@ -10,6 +10,7 @@ use Test::More;
 use NgxQueues::Docs 'block';
 use NgxQueues::Findings 'problems';
 use NgxQueues::Process qw/reap slurp spawn spurt temp_dir/;
+use NgxQueues::Queue;
 use NgxQueues::Redis;
 use NgxQueues::RedisServer;
 use NgxQueues::Restarts qw/redis_with_users broker restart_redis store_messages stored_messages
@@ -102,5 +103,29 @@ for my $place (qw/aclfile redis.conf/) {
         $server->finish;
     };
 }
+
+subtest 'the recovery, after further sends to a FIFO queue' => sub {
+    my $redis = redis_with_users('aclfile', 'user default off');
+    my $server = broker($redis);
+    my $queue = NgxQueues::Queue->new($server, kind => 'fifo',
+                                      client => $server->client(headers => { Connection => 'close' }));
+    my $send = sub { $queue->send({ body => $_, groupId => $_, deduplicationId => $_ }) for @_ };
+
+    $send->('a');
+    $redis->rewrite_aof;
+    $send->(qw/b c d/);
+    restart_redis($server);
+    $send->(qw/x y/);
+
+    repair($redis);
+    $redis->rewrite_aof;
+    restart_redis($server);
+    $send->('z');
+
+    is(join(' ', map { "$_->{body}/$_->{groupId}" } $queue->drain), 'a/a x/x y/y z/z',
+       'the rewrite keeps each later message once, in its group');
+
+    $server->finish;
+};
 
 done_testing;
