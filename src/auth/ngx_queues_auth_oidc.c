@@ -147,7 +147,7 @@ ngx_queues_auth_oidc_documents(ngx_conf_t *cf, ngx_queues_auth_oidc_t *oidc,
         "\"subject_types_supported\":[\"public\"],"
         "\"id_token_signing_alg_values_supported\":[\"RS256\"],"
         "\"claims_supported\":[\"aud\",\"azp\",\"email\",\"email_verified\","
-        "\"exp\",\"iat\",\"iss\",\"sub\"]");
+        "\"exp\",\"iat\",\"iss\",\"project\",\"sub\"]");
 
     base = *issuer;
 
@@ -209,8 +209,9 @@ ngx_queues_auth_oidc_jwks(ngx_queues_conf_main_t *qmcf)
 
 
 ngx_int_t
-ngx_queues_auth_oidc_token(ngx_queues_conf_main_t *qmcf, ngx_str_t *email,
-    ngx_str_t *audience, time_t now, ngx_pool_t *pool, ngx_str_t *token)
+ngx_queues_auth_oidc_token(ngx_queues_conf_main_t *qmcf,
+    ngx_queues_base_oidc_sender_t *sender, time_t now, ngx_pool_t *pool,
+    ngx_str_t *token)
 {
     ngx_queues_auth_oidc_t *oidc = qmcf->oidc.tokens;
 
@@ -218,8 +219,7 @@ ngx_queues_auth_oidc_token(ngx_queues_conf_main_t *qmcf, ngx_str_t *email,
         return NGX_DECLINED;
     }
 
-    if (ngx_queues_base_oidc_cache_token(oidc->cache, email, audience, now,
-                                         pool, token)
+    if (ngx_queues_base_oidc_cache_token(oidc->cache, sender, now, pool, token)
         != NGX_OK)
     {
         ngx_log_error(NGX_LOG_ERR, pool->log, 0,

@@ -9,6 +9,7 @@
 
 
 #include "../conf/ngx_queues_conf.h"
+#include "../base/jwt/ngx_queues_base_oidc.h"
 
 
 #pragma GCC visibility push(hidden)
@@ -25,7 +26,7 @@ ngx_int_t ngx_queues_auth_oidc_load(ngx_conf_t *cf,
 ngx_uint_t ngx_queues_auth_oidc_ready(ngx_queues_conf_main_t *qmcf);
 
 /*
- * A token for an account's email and an audience, any UTF-8, that is good for 5
+ * A token for a sender, whose texts can be any UTF-8, that is good for 5
  * minutes from now at least.  now is ngx_time() of this node, not the time of
  * Redis: endpoints compare with clocks of their own.  What costs a signature is
  * remembered.  The token is in the cache: it must be copied before the next
@@ -33,7 +34,7 @@ ngx_uint_t ngx_queues_auth_oidc_ready(ngx_queues_conf_main_t *qmcf);
  * which is logged.
  */
 ngx_int_t ngx_queues_auth_oidc_token(ngx_queues_conf_main_t *qmcf,
-    ngx_str_t *email, ngx_str_t *audience, time_t now, ngx_pool_t *pool,
+    ngx_queues_base_oidc_sender_t *sender, time_t now, ngx_pool_t *pool,
     ngx_str_t *token);
 
 /* The texts of the two documents, which live as long as qmcf. */

@@ -65,7 +65,7 @@ sub start {
         PUBSUB_URL => $s->url, PROJECT_ID => 'shop', API_KEY => $s->key,
         PUBLISHER_KEY => 'publisher', ONCE => 1, NODE_NO_WARNINGS => 1,
         ISSUER => $s->url, SERVICE_ACCOUNT => 'push@example.com', PORT => $port,
-        ENDPOINT => $endpoint, AUDIENCE => $endpoint,
+        ENDPOINT => $endpoint, AUDIENCE => $endpoint, SENDER_PROJECT => 'o/shop',
         ENDPOINT_PORT => free_port(), OPEN_PORT => $open_port,
     } }, 'node', "$dir/$what.mjs", @arguments));
 }

@@ -76,7 +76,7 @@ is_deeply($r->{json}, {
     response_types_supported => ['id_token'],
     subject_types_supported => ['public'],
     id_token_signing_alg_values_supported => ['RS256'],
-    claims_supported => [qw/aud azp email email_verified exp iat iss sub/],
+    claims_supported => [qw/aud azp email email_verified exp iat iss project sub/],
 }, 'its members');
 
 my $length = $r->{headers}{'content-length'};

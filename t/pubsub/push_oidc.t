@@ -104,6 +104,7 @@ my $claims = claims($r);
 is($claims->{iss}, $issuer, 'iss');
 is($claims->{aud}, 'orders & co', 'aud');
 is($claims->{email}, $email, 'email');
+is($claims->{project}, 'acme/shop', 'project');
 ok($claims->{email_verified}, 'email_verified');
 like($claims->{sub}, qr/^\d+\z/, 'sub');
 is($claims->{azp}, $claims->{sub}, 'azp');

@@ -57,8 +57,9 @@ unit_token(ngx_queues_base_oidc_keys_t *keys, ngx_str_t issuer,
     ngx_queues_base_oidc_claims_t  claims;
 
     claims.issuer = unit_copy(&issuer);
-    claims.email = unit_copy(&email);
-    claims.audience = unit_copy(&audience);
+    claims.sender.email = unit_copy(&email);
+    claims.sender.audience = unit_copy(&audience);
+    claims.sender.project = unit_text("o/p");
     claims.now = now;
 
     (void) ngx_queues_base_oidc_token(keys, &claims, NULL, &text);
@@ -67,8 +68,8 @@ unit_token(ngx_queues_base_oidc_keys_t *keys, ngx_str_t issuer,
 
     free(text.data);
     free(claims.issuer.data);
-    free(claims.email.data);
-    free(claims.audience.data);
+    free(claims.sender.email.data);
+    free(claims.sender.audience.data);
 
     return token;
 }
@@ -118,6 +119,8 @@ unit_signed(const char *what, EVP_PKEY *pkey, EVP_PKEY *other,
 }
 
 
+#define PROJECT  ",\"project\":\"o/p\"}"
+
 static void
 unit_tokens(void)
 {
@@ -128,25 +131,25 @@ unit_tokens(void)
                 "{\"aud\":\"" AUD "\",\"azp\":\"" SUB "\",\"email\":\"" EMAIL
                 "\",\"sub\":\"" SUB "\",\"email_verified\":true,"
                 "\"exp\":1700003600,\"iat\":1700000000,\"iss\":\"" ISSUER
-                "\"}");
+                "\"" PROJECT);
 
     unit_signed("one of a key of 4096 bits", unit_large, unit_rsa, EMAIL, "a",
                 "b", 1,
                 "{\"aud\":\"a\",\"azp\":\"" SUB "\",\"email\":\"" EMAIL
                 "\",\"sub\":\"" SUB "\",\"email_verified\":true,"
-                "\"exp\":3601,\"iat\":1,\"iss\":\"b\"}");
+                "\"exp\":3601,\"iat\":1,\"iss\":\"b\"" PROJECT);
 
     unit_signed("nothing in it", unit_other, unit_rsa, "", "", "", 0,
                 "{\"aud\":\"\",\"azp\":\"125616242824829410043\",\"email\":\"\""
                 ",\"sub\":\"125616242824829410043\",\"email_verified\":true,"
-                "\"exp\":3600,\"iat\":0,\"iss\":\"\"}");
+                "\"exp\":3600,\"iat\":0,\"iss\":\"\"" PROJECT);
 
     unit_signed("what needs an escape", unit_rsa, unit_other, "\xc3\xa9@x",
                 "\"\\\n\xff\x01", "</i>", NOW,
                 "{\"aud\":\"\\\"\\\\\\n\xef\xbf\xbd\\u0001\","
                 "\"azp\":\"104628076216695447557\",\"email\":\"\xc3\xa9@x\","
                 "\"sub\":\"104628076216695447557\",\"email_verified\":true,"
-                "\"exp\":1700003600,\"iat\":1700000000,\"iss\":\"</i>\"}");
+                "\"exp\":1700003600,\"iat\":1700000000,\"iss\":\"</i>\"" PROJECT);
 
     strcpy(expected, "{\"aud\":\"");
 
@@ -159,7 +162,7 @@ unit_tokens(void)
 
     strcat(expected, "\",\"azp\":\"" SUB "\",\"email\":\"" EMAIL "\",\"sub\":\""
                      SUB "\",\"email_verified\":true,\"exp\":1700003600,"
-                     "\"iat\":1700000000,\"iss\":\"" ISSUER "\"}");
+                     "\"iat\":1700000000,\"iss\":\"" ISSUER "\"" PROJECT);
 
     unit_signed("nothing but escapes", unit_rsa, unit_other, EMAIL, audience,
                 ISSUER, NOW, expected);

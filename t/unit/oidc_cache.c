@@ -18,7 +18,9 @@ unit_issued(ngx_queues_base_oidc_cache_t *cache, const char *email,
     e = unit_copy(&e_text);
     a = unit_copy(&a_text);
 
-    rc = ngx_queues_base_oidc_cache_token(cache, &e, &a, now, NULL, &token);
+    rc = ngx_queues_base_oidc_cache_token(cache,
+             &(ngx_queues_base_oidc_sender_t) { unit_text("o/p"), e, a },
+             now, NULL, &token);
 
     free(e.data);
     free(a.data);

@@ -36,22 +36,23 @@ ngx_queues_base_oidc_subject(u_char *p, ngx_str_t *email)
 }
 
 
-/* in the order in which Google writes them */
+/* in the order in which Google writes them; it has no "project" */
 
 static void
 ngx_queues_base_oidc_claims(ngx_queues_json_t *out,
     ngx_queues_base_oidc_claims_t *claims, ngx_str_t *subject)
 {
     ngx_queues_json_object(out, NULL);
-    ngx_queues_json_string(out, "aud", &claims->audience);
+    ngx_queues_json_string(out, "aud", &claims->sender.audience);
     ngx_queues_json_escaped(out, "azp", subject);
-    ngx_queues_json_string(out, "email", &claims->email);
+    ngx_queues_json_string(out, "email", &claims->sender.email);
     ngx_queues_json_escaped(out, "sub", subject);
     ngx_queues_json_bool(out, "email_verified", 1);
     ngx_queues_json_uint(out, "exp", (uint64_t) claims->now
                                      + NGX_QUEUES_BASE_OIDC_LIFETIME);
     ngx_queues_json_uint(out, "iat", (uint64_t) claims->now);
     ngx_queues_json_string(out, "iss", &claims->issuer);
+    ngx_queues_json_string(out, "project", &claims->sender.project);
     ngx_queues_json_end_object(out);
 }
 
@@ -119,7 +120,7 @@ ngx_queues_base_oidc_token(ngx_queues_base_oidc_keys_t *keys,
     ngx_str_t          kid = { sizeof(keys->keys[0].kid), keys->keys[0].kid };
     ngx_queues_json_t  out;
 
-    if (ngx_queues_base_oidc_subject(digits, &claims->email) == NULL) {
+    if (ngx_queues_base_oidc_subject(digits, &claims->sender.email) == NULL) {
         return NGX_ERROR;
     }
 

@@ -51,10 +51,17 @@ typedef struct {
 } ngx_queues_base_oidc_keys_t;
 
 
+/* A subscriber chooses the email and the audience, but not the project. */
 typedef struct {
-    ngx_str_t                          issuer;
+    ngx_str_t                          project;   /* "organization/project" */
     ngx_str_t                          email;
     ngx_str_t                          audience;
+} ngx_queues_base_oidc_sender_t;
+
+
+typedef struct {
+    ngx_str_t                          issuer;
+    ngx_queues_base_oidc_sender_t      sender;
     int64_t                            now;       /* seconds since 1970 */
 } ngx_queues_base_oidc_claims_t;
 

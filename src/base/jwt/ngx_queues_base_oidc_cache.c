@@ -1,6 +1,7 @@
 
 #include "ngx_queues_base_oidc_cache.h"
 #include "../crypto/ngx_queues_base_siphash.h"
+#include "../text/ngx_queues_base_text.h"
 
 #include <openssl/err.h>
 #include <openssl/rand.h>
@@ -8,15 +9,17 @@
 
 #define NGX_QUEUES_BASE_OIDC_LISTS  1024
 
+#define ngx_queues_base_oidc_hash(cache, text)                                \
+    ngx_queues_base_siphash((cache)->secret, (text)->data, (text)->len)
 
-/* one allocation with its email and audience; the token is another */
+
+/* one allocation with its sender's texts; the token is another */
 
 typedef struct {
     ngx_queue_t                    used;     /* the last used ones first */
     ngx_queue_t                    list;
     int64_t                        issued;
-    ngx_str_t                      email;
-    ngx_str_t                      audience;
+    ngx_queues_base_oidc_sender_t  sender;
     ngx_str_t                      token;
 } ngx_queues_base_oidc_entry_t;
 
@@ -35,10 +38,10 @@ struct ngx_queues_base_oidc_cache_s {
 
 
 static ngx_queues_base_oidc_entry_t *ngx_queues_base_oidc_find(
-    ngx_queue_t *list, ngx_str_t *email, ngx_str_t *audience);
+    ngx_queue_t *list, ngx_queues_base_oidc_sender_t *sender);
 static ngx_queues_base_oidc_entry_t *ngx_queues_base_oidc_make(
-    ngx_queues_base_oidc_cache_t *cache, ngx_str_t *email,
-    ngx_str_t *audience, int64_t now, ngx_pool_t *pool);
+    ngx_queues_base_oidc_cache_t *cache, ngx_queues_base_oidc_sender_t *sender,
+    int64_t now, ngx_pool_t *pool);
 static void ngx_queues_base_oidc_drop(ngx_queues_base_oidc_cache_t *cache,
     ngx_queues_base_oidc_entry_t *entry);
 static void ngx_queues_base_oidc_drop_last(
@@ -92,19 +95,19 @@ ngx_queues_base_oidc_cache_destroy(ngx_queues_base_oidc_cache_t *cache)
 
 ngx_int_t
 ngx_queues_base_oidc_cache_token(ngx_queues_base_oidc_cache_t *cache,
-    ngx_str_t *email, ngx_str_t *audience, int64_t now, ngx_pool_t *pool,
+    ngx_queues_base_oidc_sender_t *sender, int64_t now, ngx_pool_t *pool,
     ngx_str_t *token)
 {
     uint64_t                       hash;
     ngx_queue_t                   *list;
     ngx_queues_base_oidc_entry_t  *entry, *fresh;
 
-    hash = ngx_queues_base_siphash(cache->secret, email->data, email->len)
-           + ngx_queues_base_siphash(cache->secret, audience->data,
-                                     audience->len);
+    hash = ngx_queues_base_oidc_hash(cache, &sender->project)
+           + ngx_queues_base_oidc_hash(cache, &sender->email)
+           + ngx_queues_base_oidc_hash(cache, &sender->audience);
 
     list = &cache->lists[hash % NGX_QUEUES_BASE_OIDC_LISTS];
-    entry = ngx_queues_base_oidc_find(list, email, audience);
+    entry = ngx_queues_base_oidc_find(list, sender);
 
     /* the clock may have been set back: nobody takes tokens of the future */
 
@@ -120,7 +123,7 @@ ngx_queues_base_oidc_cache_token(ngx_queues_base_oidc_cache_t *cache,
         return NGX_OK;
     }
 
-    fresh = ngx_queues_base_oidc_make(cache, email, audience, now, pool);
+    fresh = ngx_queues_base_oidc_make(cache, sender, now, pool);
     if (fresh == NULL) {
         return NGX_ERROR;
     }
@@ -143,8 +146,8 @@ ngx_queues_base_oidc_cache_token(ngx_queues_base_oidc_cache_t *cache,
 
 
 static ngx_queues_base_oidc_entry_t *
-ngx_queues_base_oidc_find(ngx_queue_t *list, ngx_str_t *email,
-    ngx_str_t *audience)
+ngx_queues_base_oidc_find(ngx_queue_t *list,
+    ngx_queues_base_oidc_sender_t *sender)
 {
     ngx_queue_t                   *q;
     ngx_queues_base_oidc_entry_t  *entry;
@@ -155,11 +158,10 @@ ngx_queues_base_oidc_find(ngx_queue_t *list, ngx_str_t *email,
     {
         entry = ngx_queue_data(q, ngx_queues_base_oidc_entry_t, list);
 
-        if (entry->email.len == email->len
-            && entry->audience.len == audience->len
-            && ngx_memcmp(entry->email.data, email->data, email->len) == 0
-            && ngx_memcmp(entry->audience.data, audience->data, audience->len)
-               == 0)
+        if (ngx_queues_text_equal(&entry->sender.project, &sender->project)
+            && ngx_queues_text_equal(&entry->sender.email, &sender->email)
+            && ngx_queues_text_equal(&entry->sender.audience,
+                                     &sender->audience))
         {
             return entry;
         }
@@ -171,30 +173,33 @@ ngx_queues_base_oidc_find(ngx_queue_t *list, ngx_str_t *email,
 
 static ngx_queues_base_oidc_entry_t *
 ngx_queues_base_oidc_make(ngx_queues_base_oidc_cache_t *cache,
-    ngx_str_t *email, ngx_str_t *audience, int64_t now, ngx_pool_t *pool)
+    ngx_queues_base_oidc_sender_t *sender, int64_t now, ngx_pool_t *pool)
 {
     u_char                         *p;
     ngx_queues_base_oidc_entry_t   *entry;
     ngx_queues_base_oidc_claims_t   claims = {
-        .issuer = cache->issuer, .email = *email, .audience = *audience,
-        .now = now
+        .issuer = cache->issuer, .sender = *sender, .now = now
     };
 
-    entry = malloc(sizeof(ngx_queues_base_oidc_entry_t)
-                   + email->len + audience->len);
+    entry = malloc(sizeof(ngx_queues_base_oidc_entry_t) + sender->project.len
+                   + sender->email.len + sender->audience.len);
     if (entry == NULL) {
         return NULL;
     }
 
     entry->issued = now;
+    entry->sender = *sender;
 
-    entry->email.data = (u_char *) (entry + 1);
-    entry->email.len = email->len;
-    p = ngx_cpymem(entry->email.data, email->data, email->len);
+    p = (u_char *) (entry + 1);
 
-    entry->audience.data = p;
-    entry->audience.len = audience->len;
-    ngx_memcpy(p, audience->data, audience->len);
+    entry->sender.project.data = p;
+    p = ngx_cpymem(p, sender->project.data, sender->project.len);
+
+    entry->sender.email.data = p;
+    p = ngx_cpymem(p, sender->email.data, sender->email.len);
+
+    entry->sender.audience.data = p;
+    ngx_memcpy(p, sender->audience.data, sender->audience.len);
 
     if (ngx_queues_base_oidc_token(cache->keys, &claims, pool, &entry->token)
         != NGX_OK)

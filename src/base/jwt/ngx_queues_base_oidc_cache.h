@@ -38,8 +38,8 @@ void ngx_queues_base_oidc_cache_destroy(ngx_queues_base_oidc_cache_t *cache);
  * could be made.  The pool is for scratch use.
  */
 ngx_int_t ngx_queues_base_oidc_cache_token(
-    ngx_queues_base_oidc_cache_t *cache, ngx_str_t *email,
-    ngx_str_t *audience, int64_t now, ngx_pool_t *pool, ngx_str_t *token);
+    ngx_queues_base_oidc_cache_t *cache, ngx_queues_base_oidc_sender_t *sender,
+    int64_t now, ngx_pool_t *pool, ngx_str_t *token);
 
 
 #pragma GCC visibility pop

@@ -30,8 +30,9 @@ typedef struct {
 static ngx_int_t
 ngx_queues_push_pubsub_token(ngx_queues_push_delivery_t *d, ngx_str_t *token)
 {
-    ngx_int_t                  rc;
-    ngx_queues_push_pubsub_t  *pubsub;
+    ngx_int_t                       rc;
+    ngx_queues_push_pubsub_t       *pubsub;
+    ngx_queues_base_oidc_sender_t   sender;
 
     pubsub = &d->config->pubsub;
 
@@ -41,8 +42,12 @@ ngx_queues_push_pubsub_token(ngx_queues_push_delivery_t *d, ngx_str_t *token)
         return NGX_OK;
     }
 
-    rc = ngx_queues_auth_oidc_token(ngx_queues_push_engine.qmcf,
-                                    &pubsub->email, &pubsub->audience,
+    (void) ngx_queues_store_root_name(&d->project->root, &sender.project);
+
+    sender.email = pubsub->email;
+    sender.audience = pubsub->audience;
+
+    rc = ngx_queues_auth_oidc_token(ngx_queues_push_engine.qmcf, &sender,
                                     ngx_time(), d->pool, token);
 
     if (rc == NGX_OK) {

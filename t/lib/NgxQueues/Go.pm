@@ -19,16 +19,16 @@ use File::Path 'make_path';
 
 use NgxQueues::Process qw/spawn reap slurp spurt/;
 
-my $top = $NgxQueues::Process::top;
-my $dir = "$top/build/go";
+# The checkout with the programs: this one, or a release.
+our $TREE = $NgxQueues::Process::top;
 
 # package => its files
 
 sub packages {
-    my %packages = ('client/endpoint' => [map { "$top/t/client/$_.go" }
+    my %packages = ('client/endpoint' => [map { "$TREE/t/client/$_.go" }
                                               qw/deliveries serve/]);
 
-    for (glob "$top/docs/examples/*/*.go") {
+    for (glob "$TREE/docs/examples/*/*.go") {
         my ($name) = m{([^/]+/[^/]+)\.go\z};
 
         $packages{$name} = [$_];
@@ -41,6 +41,7 @@ sub binary {
     my ($name) = @_;
 
     my $packages = packages();
+    my $dir = "$TREE/build/go";
 
     die "there is no $name\n" if !$packages->{$name};
 
@@ -51,13 +52,13 @@ sub binary {
     my $sum = sha256_hex(map { $_, map { slurp($_) } @{ $packages->{$_} } }
                              sort keys %$packages);
 
-    build($packages, $sum) if slurp("$dir/built") ne $sum;
+    build($dir, $packages, $sum) if slurp("$dir/built") ne $sum;
 
     return "$dir/bin/" . $name =~ s{/}{_}r;
 }
 
 sub build {
-    my ($packages, $sum) = @_;
+    my ($dir, $packages, $sum) = @_;
 
     system 'rm', '-rf', "$dir/src", "$dir/bin";
 

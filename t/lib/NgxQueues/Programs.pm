@@ -3,6 +3,7 @@ package NgxQueues::Programs;
 # The programs of docs/guides, run as their readers run them.
 #
 #     my $p = NgxQueues::Programs->new('queues', { QUEUES_URL => …, … });
+#                                       a third argument names a release's folder
 #     my $run = $p->start('worker', 'python', { DONE => … }, 'orders');
 #     $run->{pid}, $p->out($run)        what it has said so far
 #     $p->feed($run, "lines\n"); $p->fed($run);      its input, and the end of it
@@ -41,10 +42,10 @@ our $START_SECONDS = 60;
 my $top = $NgxQueues::Process::top;
 
 sub new {
-    my ($class, $guide, $env) = @_;
+    my ($class, $guide, $env, $tree) = @_;
 
-    my $self = bless { guide => $guide, env => $env, dir => temp_dir(), n => 0 },
-        $class;
+    my $self = bless { guide => $guide, env => $env, dir => temp_dir(), n => 0,
+                       tree => $tree // $top }, $class;
 
     # where Node.js finds Google's client
 
@@ -60,6 +61,8 @@ sub command {
 
     my $name = "$self->{guide}/$program";
 
+    local $NgxQueues::Go::TREE = $self->{tree};
+
     return NgxQueues::Go::binary($name) if $language eq 'go';
 
     my %of = (node => ['mjs', 'node'], python => ['py', '/usr/bin/python3']);
@@ -68,7 +71,7 @@ sub command {
 
     # once: one that starts now may be reading it
 
-    NgxQueues::Process::spurt($file, slurp("$top/docs/examples/$name.$suffix"))
+    NgxQueues::Process::spurt($file, slurp("$self->{tree}/docs/examples/$name.$suffix"))
         if !-e $file;
 
     return ($runs, $file);
