@@ -7,7 +7,7 @@
 const OLDER_NOT_FOUND = /"(No API operation matches|There is nothing at) this path\."|"code":"no_such_route"/
 const MISDIRECTED = 421
 
-/** @type {Map<string, Promise<void>>} successful and pending probes, by root URL */
+/** @type {Map<string, Promise<string | null>>} the scopes of successful and pending probes, by root URL */
 const identified = new Map()
 
 /** @param {Response} response */
@@ -47,7 +47,7 @@ function foreignResponse(api, response) {
 async function probe(api, root) {
   const { response, answer } = await exchange(`${root}/`, { redirect: "manual" })
   const isOlderNode = response.status === 404 && OLDER_NOT_FOUND.test(answer)
-  if (response.headers.has("Queues-Api") || isOlderNode) return
+  if (response.headers.has("Queues-Api") || isOlderNode) return response.headers.get("Queues-Scope")
 
   // Only an outage keeps its status. An application's 401 or 404 says nothing about the key or a resource.
   const isOutage = response.status === 429 || response.status >= 500
@@ -55,7 +55,7 @@ async function probe(api, root) {
 }
 
 /**
- * Rejects unless this module serves the root URL.
+ * Rejects unless this module serves the root URL. Resolves with its location's organization or project, if it names one.
  * @param {Api} api
  * @param {string} root
  */
@@ -67,4 +67,15 @@ function identify(api, root) {
     }))
   }
   return identified.get(root)
+}
+
+/**
+ * The paths of Pub/Sub and Queen have no organization, so they can lead to another one's resources.
+ * @param {Api} api
+ * @param {string | null | undefined} scope
+ * @param {string} organization
+ */
+function requireOrganization(api, scope, organization) {
+  if (!scope || scope.split("/")[0] === organization) return
+  throw new Refused(MISDIRECTED, "unknown", `The ${api.name} at ${api.at} serves ${scope}, but you chose the organization ${organization}.`)
 }

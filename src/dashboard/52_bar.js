@@ -60,12 +60,24 @@ function kindLinks() {
   }
 }
 
+// The logs can be in another project of the organization than the one of the login.
+
+let logsProject = null
+
+const shownProject = () => ((kindOfPage().api === QUEEN && logsProject) || currentProject()).replace("/", " / ")
+
+function setLogsProject(project) {
+  if (!session || project === logsProject) return
+  logsProject = project
+  at("shown-project").textContent = shownProject()
+}
+
 function bar() {
   at("leave").hidden = session === null
   resetDiagnostics(session)
   kindLinks()
   at("what").replaceChildren(...(session === null ? [] : [
-    h("span", {}, `${session.organization} / ${session.project}`),
+    h("span", { id: "shown-project" }, shownProject()),
     h("span", { class: "badge ok", id: "live", "aria-hidden": "true" }, "live"),
     h("span", { class: "hidden", id: "live-state", role: "status" })]))
 }

@@ -67,6 +67,37 @@ async function allApis(t) {
   await page.unrouteAll({ behavior: "wait" })
 }
 
+async function logsOfAnotherProject(t) {
+  const page = await t.open()
+  const shown = () => page.locator("#shown-project").textContent()
+  await page.goto(`${url}/complete#/logs`)
+  await t.login(page)
+  await sections(page).nth(2).waitFor()
+  t.is(await shown(), "o / p", "the bar names the project of the logs")
+  await t.shot(page, "logs")
+  await sections(page).getByText("Topics").click()
+  await page.getByRole("heading", { level: 1, name: "Topics" }).waitFor()
+  t.is(await shown(), `o / ${t.project}`, "and elsewhere that of the login")
+}
+
+async function anotherOrganization(t) {
+  await t.api("POST", "/queues", { name: "jobs" })
+  const page = await t.open()
+  const requested = []
+  page.on("request", (request) => requested.push(request.url()))
+  await page.goto(`${url}/foreign`)
+  await t.login(page)
+  await page.getByText("Nothing needs attention.").waitFor()
+  t.is(await sections(page).allTextContents(), ["Queues"], "its logs and topics are not offered")
+
+  for (const route of ["logs", "logs/a", "topics", "topics/abc", "subs", "subs/abc"]) {
+    await page.goto(`${url}/foreign?${route}#/${route}`)
+    await page.getByText(/serves globex.*but you chose the organization o/).first().waitFor()
+  }
+  await t.shot(page, "foreign")
+  t.is(requested.filter((each) => /\/globex\/(api|v1\/projects)\/.*[^/]$/.test(each)), [], "or requested")
+}
+
 async function inheritedPolicy(t) {
   const page = await t.open()
   page.removeAllListeners("console") // the violations are expected
@@ -86,6 +117,8 @@ try {
     await browser.play(`status${status}`, besideApplication)
   }
   await browser.play("allApis", allApis)
+  await browser.play("logsOfAnotherProject", logsOfAnotherProject)
+  await browser.play("anotherOrganization", anotherOrganization)
   await browser.play("inheritedPolicy", inheritedPolicy)
 } finally {
   await browser.stop()

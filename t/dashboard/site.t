@@ -25,6 +25,10 @@ location = /complete   { queues_dashboard /all; add_header X-Frame-Options DENY;
 location /all/v1/          { rewrite ^/all(.*) \$1 break; queues_api; }
 location /all/v1/projects/ { rewrite ^/all(.*) \$1 break; queues_pubsub_api o; }
 location /all/api/v1/      { rewrite ^/all(.*) \$1 break; queues_queen_api o/p; }
+location = /foreign           { queues_dashboard /globex; add_header X-Frame-Options DENY; }
+location /globex/v1/          { rewrite ^/globex(.*) \$1 break; queues_api; }
+location /globex/v1/projects/ { rewrite ^/globex(.*) \$1 break; queues_pubsub_api globex; }
+location /globex/api/v1/      { rewrite ^/globex(.*) \$1 break; queues_queen_api globex/p; }
 END
 
 stories_ok('site.mjs', $server, APP_PORT => $port);

@@ -14,7 +14,7 @@ add_block_preprocessor(sub {
     NgxQueues::Env::defaults($block);
 });
 
-plan tests => 2 * blocks();
+plan tests => 3 * blocks();
 
 no_shuffle();
 run_tests();
@@ -26,6 +26,7 @@ __DATA__
 --- error_code: 404
 --- response_headers
 Queues-Api: queues
+!Queues-Scope
 
 
 
@@ -35,6 +36,7 @@ Queues-Api: queues
 --- error_code: 401
 --- response_headers
 Queues-Api: queen
+Queues-Scope: o/p
 
 
 
@@ -44,6 +46,7 @@ Queues-Api: queen
 --- error_code: 404
 --- response_headers
 Queues-Api: pubsub
+Queues-Scope: o
 
 
 
@@ -57,6 +60,7 @@ location = /login { return 200 login; }
 --- error_code: 401
 --- response_headers
 Queues-Api: queues
+!Queues-Scope
 
 
 
@@ -66,6 +70,7 @@ Queues-Api: queues
 --- error_code: 404
 --- response_headers
 !Queues-Api
+!Queues-Scope
 
 
 
@@ -77,6 +82,7 @@ location /v1/projects/ { error_page 401 /login; return 401; }
 --- error_code: 401
 --- response_headers
 !Queues-Api
+!Queues-Scope
 
 
 
@@ -86,3 +92,4 @@ location /v1/projects/ { error_page 401 /login; return 401; }
 --- error_code: 405
 --- response_headers
 !Queues-Api
+!Queues-Scope

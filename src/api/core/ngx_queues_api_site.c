@@ -86,7 +86,7 @@ ngx_queues_api_site_init(ngx_conf_t *cf)
 static ngx_int_t
 ngx_queues_api_site_identify(ngx_http_request_t *r)
 {
-    ngx_str_t                    label;
+    ngx_str_t                    label, scope;
     ngx_queues_conf_loc_t       *qlcf;
     ngx_queues_api_rejection_t  *rejection;
 
@@ -113,7 +113,24 @@ ngx_queues_api_site_identify(ngx_http_request_t *r)
         return NGX_OK;
     }
 
-    return ngx_queues_http_add_header(r, "Queues-Api", &label);
+    if (ngx_queues_http_add_header(r, "Queues-Api", &label) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    /* the paths of Pub/Sub and Queen do not show whose resources they reach */
+
+    scope = qlcf->organization;
+
+    if (qlcf->project.len
+        && ngx_queues_format(r->pool, &scope, "%V/%V", &qlcf->organization,
+                             &qlcf->project)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    return scope.len ? ngx_queues_http_add_header(r, "Queues-Scope", &scope)
+                     : NGX_OK;
 }
 
 

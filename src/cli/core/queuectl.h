@@ -65,6 +65,10 @@ typedef struct {
 #define QUEUECTL_KEY        0x04
 #define QUEUECTL_API        (QUEUECTL_ENDPOINT|QUEUECTL_PROJECT|QUEUECTL_KEY)
 
+/* a command for Pub/Sub or Queen that always asks: see queuectl_scope.c */
+
+#define QUEUECTL_CONFIRMS   0x08
+
 
 typedef struct {
     const char             *group;      /* NULL: "queuectl NAME" */

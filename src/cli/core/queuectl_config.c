@@ -99,6 +99,12 @@ queuectl_config_project(queuectl_t *q, queuectl_settings_t *s)
     q->project = queuectl_config_choose(q, "project", "QUEUES_PROJECT",
                                         s->values[QUEUECTL_SET_PROJECT], &from);
 
+    /* the commands for logs only compare it with the location's project */
+
+    if (!(q->command->needs & QUEUECTL_PROJECT)) {
+        return QUEUECTL_OK;
+    }
+
     if (q->project == NULL) {
         queuectl_error("no project is configured; use --project ORG/PROJECT, "
                        "QUEUES_PROJECT or queuectl config set project "
@@ -301,7 +307,7 @@ queuectl_config_load(queuectl_t *q)
         rc = queuectl_config_endpoint(q, &s);
     }
 
-    if (rc == QUEUECTL_OK && needs & QUEUECTL_PROJECT) {
+    if (rc == QUEUECTL_OK) {
         rc = queuectl_config_project(q, &s);
     }
 

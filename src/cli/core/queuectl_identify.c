@@ -62,15 +62,46 @@ queuectl_identify_path(queuectl_t *q, const char *path, int retries,
 }
 
 
+/* Applies the scope that the last response names. */
+
+static queuectl_exit_e
+queuectl_identify_scope(queuectl_t *q)
+{
+    CURLHcode            rc;
+    struct curl_header  *header;
+
+    rc = curl_easy_header(q->curl, "Queues-Scope", 0, CURLH_HEADER, -1, &header);
+
+    return queuectl_scope_apply(q, rc == CURLHE_OK ? header->value : NULL);
+}
+
+
 static queuectl_exit_e
 queuectl_identify_api(queuectl_t *q, const char *path, const char *directive)
 {
+    int                must_match;
     queuectl_answer_t  a, other;
 
-    /* the command decides whether to wait for a server that is down */
+    /* without a key to protect, only a flag or a question needs the scope */
 
-    if (queuectl_identify_path(q, path, 0, &a) || a.sent == 0) {
-        return QUEUECTL_OK;
+    if (q->key == NULL && !queuectl_given(q, "project")
+        && !(q->command->needs & QUEUECTL_CONFIRMS))
+    {
+        return queuectl_scope_apply(q, NULL);
+    }
+
+    /* a server that is briefly busy or down must not skip the comparison */
+
+    must_match = queuectl_scope_must_match(q);
+
+    if (queuectl_identify_path(q, path, must_match, &a)) {
+        return queuectl_identify_scope(q);
+    }
+
+    /* other commands decide themselves whether to wait for the server */
+
+    if (!must_match && (a.sent == 0 || q->key == NULL)) {
+        return queuectl_scope_apply(q, NULL);
     }
 
     if (a.code != CURLE_OK) {
@@ -83,19 +114,20 @@ queuectl_identify_api(queuectl_t *q, const char *path, const char *directive)
      * It can be an emulator, or a proxy that rejects requests without a key.
      */
 
-    if (!queuectl_identify_path(q, "/v1/organizations/-/", 0, &other)
-        && !queuectl_identify_path(q, "/v1/projects/-/", 0, &other)
-        && !queuectl_identify_path(q, "/api/v1/", 0, &other))
+    if (q->key == NULL
+        || (!queuectl_identify_path(q, "/v1/organizations/-/", 0, &other)
+            && !queuectl_identify_path(q, "/v1/projects/-/", 0, &other)
+            && !queuectl_identify_path(q, "/api/v1/", 0, &other)))
     {
-        return QUEUECTL_OK;
+        return queuectl_scope_apply(q, NULL);
     }
 
     /* a proxy in front of the API may only have been busy */
 
-    if ((a.status == 429 || a.status == 503) && q->retries != 0
+    if ((a.status == 429 || a.status == 503) && q->retries != 0 && !must_match
         && queuectl_identify_path(q, path, 1, &other))
     {
-        return QUEUECTL_OK;
+        return queuectl_identify_scope(q);
     }
 
     queuectl_error("%s%s returned %ld, but not an API response, so the key "
@@ -113,7 +145,7 @@ queuectl_identify(queuectl_t *q)
     queuectl_buf_t   path = { 0 };
     queuectl_exit_e  rc;
 
-    if (q->key == NULL || q->group == NULL) {
+    if (q->group == NULL) {
         return QUEUECTL_OK;
     }
 

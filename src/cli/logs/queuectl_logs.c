@@ -84,7 +84,7 @@ const queuectl_command_t  queuectl_logs_commands[] = {
       "Show a queue's options, partitions and groups",
       NULL, queuectl_logs_get_flags, queuectl_logs_get },
 
-    { "logs", "delete", "QUEUE", 1, 1, QUEUECTL_LOGS_API,
+    { "logs", "delete", "QUEUE", 1, 1, QUEUECTL_LOGS_API|QUEUECTL_CONFIRMS,
       "Delete a queue with its messages, groups and dead letters",
       "Asks for confirmation unless you pass --yes.\n",
       queuectl_yes_flags, queuectl_logs_delete },
@@ -299,8 +299,9 @@ queuectl_logs_delete(queuectl_t *q)
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
 
-    rc = queuectl_confirm(q, "Delete Queen queue %s and all its messages?",
-                          q->arguments[0]);
+    rc = queuectl_confirm(q, "Delete Queen queue %s in %s and all its "
+                          "messages?", q->arguments[0],
+                          queuectl_logs_project(q));
 
     if (rc != QUEUECTL_OK) {
         return rc;

@@ -15,6 +15,10 @@
 
 #define QUEUECTL_LOGS_API  (QUEUECTL_ENDPOINT|QUEUECTL_KEY)
 
+/* for a confirmation question; older nodes do not name it */
+#define queuectl_logs_project(q)                                              \
+    ((q)->project ? (q)->project : "this endpoint's project")
+
 /* flags of what prints messages */
 
 #define QUEUECTL_LOGS_FORM                                                    \

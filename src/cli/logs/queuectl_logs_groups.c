@@ -54,7 +54,8 @@ const queuectl_command_t  queuectl_logs_groups_commands[] = {
       "  queuectl logs seek billing orders --to end --partition acct-42\n",
       queuectl_logs_seek_flags, queuectl_logs_seek },
 
-    { "logs", "delete-group", "GROUP [QUEUE]", 1, 2, QUEUECTL_LOGS_API,
+    { "logs", "delete-group", "GROUP [QUEUE]", 1, 2,
+      QUEUECTL_LOGS_API|QUEUECTL_CONFIRMS,
       "Delete a consumer group from one queue or all",
       "The next pop with this name starts a new group. Asks for confirmation\n"
       "unless you pass --yes.\n",
@@ -234,9 +235,9 @@ queuectl_logs_delete_group(queuectl_t *q)
 
     queue = q->narguments == 2 ? q->arguments[1] : NULL;
 
-    rc = queuectl_confirm(q, "Delete the offsets of group %s %s%s?",
+    rc = queuectl_confirm(q, "Delete the offsets of group %s %s%s of %s?",
                           q->arguments[0], queue ? "in " : "in all queues",
-                          queue ? queue : "");
+                          queue ? queue : "", queuectl_logs_project(q));
 
     if (rc != QUEUECTL_OK) {
         return rc;

@@ -59,7 +59,8 @@ const queuectl_command_t  queuectl_logs_letters_commands[] = {
       "  queuectl logs retry orders 66d38ac9-...:order-1\n",
       queuectl_logs_retry_flags, queuectl_logs_retry },
 
-    { "logs", "purge-dead", "QUEUE [LETTER...]", 1, -1, QUEUECTL_LOGS_API,
+    { "logs", "purge-dead", "QUEUE [LETTER...]", 1, -1,
+      QUEUECTL_LOGS_API|QUEUECTL_CONFIRMS,
       "Delete some or all of a queue's dead letters",
       "Without LETTER, deletes all of them. The original messages stay in\n"
       "the log. Asks for confirmation unless you pass --yes.\n",
@@ -274,10 +275,10 @@ queuectl_logs_purge_dead(queuectl_t *q)
         return queuectl_usage(q, "LETTER and --group cannot be combined");
     }
 
-    rc = queuectl_confirm(q, "Delete %s dead letters in %s%s%s?",
+    rc = queuectl_confirm(q, "Delete %s dead letters in %s of %s%s%s?",
                           q->narguments > 1 ? "these" : "all",
-                          q->arguments[0], group ? ", group " : "",
-                          group ? group : "");
+                          q->arguments[0], queuectl_logs_project(q),
+                          group ? ", group " : "", group ? group : "");
 
     if (rc != QUEUECTL_OK) {
         return rc;
