@@ -14,7 +14,9 @@
 typedef enum {
     NGX_QUEUES_STAT_RATE_ORGANIZATION = 0,
     NGX_QUEUES_STAT_RATE_NAME,
-    NGX_QUEUES_STAT_RATE_ID
+    NGX_QUEUES_STAT_RATE_ID,
+    NGX_QUEUES_STAT_RATE_ACKS_OF_ORGANIZATION,
+    NGX_QUEUES_STAT_RATE_ACKS_OF_NAME
 } ngx_queues_stat_rate_e;
 
 
@@ -34,11 +36,11 @@ ngx_int_t ngx_queues_stat_add_zone(ngx_conf_t *cf,
 /*
  * The limit on invalid receipt handles: more than 100 within a minute from one
  * address.  wait returns for how many seconds the address has to wait, 0 if it
- * need not; add counts n further ones.
+ * need not; add counts n further ones, and returns 1 if they cross the limit.
  */
 ngx_uint_t ngx_queues_stat_invalid_wait(ngx_queues_conf_main_t *qmcf,
     struct sockaddr *sockaddr);
-void ngx_queues_stat_invalid_add(ngx_queues_conf_main_t *qmcf,
+ngx_uint_t ngx_queues_stat_invalid_add(ngx_queues_conf_main_t *qmcf,
     struct sockaddr *sockaddr, ngx_uint_t n);
 
 

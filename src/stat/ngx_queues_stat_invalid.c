@@ -50,15 +50,16 @@ ngx_queues_stat_invalid_wait(ngx_queues_conf_main_t *qmcf,
 }
 
 
-void
+ngx_uint_t
 ngx_queues_stat_invalid_add(ngx_queues_conf_main_t *qmcf,
     struct sockaddr *sockaddr, ngx_uint_t n)
 {
     u_char                      address[NGX_QUEUES_STAT_ADDRESS_SIZE];
+    ngx_uint_t                  before;
     ngx_queues_stat_invalid_t  *set, *slot;
 
     if (ngx_queues_stat_address(sockaddr, address) != NGX_OK) {
-        return;
+        return 0;
     }
 
     /* the pool's mutex is freed by nginx where its holder dies */
@@ -79,9 +80,13 @@ ngx_queues_stat_invalid_add(ngx_queues_conf_main_t *qmcf,
         slot->count = 0;
     }
 
+    before = slot->count;
     slot->count += n;
 
     ngx_shmtx_unlock(&qmcf->zone_pool->mutex);
+
+    return before <= NGX_QUEUES_STAT_INVALID_MAX
+           && before + n > NGX_QUEUES_STAT_INVALID_MAX;
 }
 
 

@@ -16,6 +16,7 @@ local $NgxQueues::Packages::TREE = release_dir();
 
 subtest $_, \&run_file, $_ for @SCENARIO_FILES,
     map { "t/packages/$_.t" } release_at_least('0.7.0') ? qw/options polls sends deploys/ : (),
-                              release_at_least('0.8.0') ? qw/results bullmq/ : ();
+                              release_at_least('0.8.0') ? qw/results bullmq/ : (),
+                              release_at_least('0.10.0') ? 'shared_address' : ();
 
 done_testing;

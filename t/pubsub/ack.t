@@ -223,25 +223,6 @@ is(scalar(grep { $_->{status} == 200 } $s->client->wait_all(\@h, 10)), 20,
    'twenty at once');
 is(scalar $p->pull('race', 1), 0, 'gone');
 
-# too many invalid ids from one address: of this API as of the other
-
-my $client = $s->client(local => '127.0.0.9');
-my $last;
-
-for (1 .. 120) {
-    $last = $client->post($p->path('subscriptions', 'mine', 'acknowledge'),
-                          { ackIds => ["no-id-$_"] });
-    last if $last->{status} != 400;
-}
-
-is(error($last), '429 429 RESOURCE_EXHAUSTED', 'too many invalid ids');
-ok($last->{headers}{'retry-after'}, 'when to come again');
-is($client->post($p->path('subscriptions', 'mine', 'pull'),
-                 { maxMessages => 1, returnImmediately => \1 })->{status}, 200,
-   'a pull is no such thing');
-is($p->call('mine', 'acknowledge', { ackIds => [$id] })->{status}, 200,
-   'another address may');
-
 # as many as a body may have, the last of which is one
 
 $client = $s->client(local => '127.0.0.10');

@@ -281,28 +281,6 @@ subtest 'an ack that fails while the receive works' => sub {
     $node->quit;
 };
 
-subtest 'the limit on invalid handles' => sub {
-    my ($queue, $other) = (queue(), queue());
-
-    $_->send(qw/a b/) for $queue, $other;
-
-    my ($held) = $queue->receive;
-
-    for my $bad ('bad', $other->receive) {
-        my $node = node($queue, '');
-        my $post = sub { $node->client->post(@{ request($queue, [@_]) }) };
-
-        my @statuses = map { $post->(($bad) x 10)->{status} } 1 .. 25;
-
-        like("@statuses", qr/^(200 ){10,}429/, 'invalid handles are counted');
-        is($post->($held)->{status}, 429, 'then acks are rejected');
-        is($post->()->{status}, 200, 'but not receives without a handle');
-        $node->quit;
-    }
-
-    is($queue->ack($held), 'ok', 'a rejected request acknowledges nothing');
-};
-
 subtest 'metrics' => sub {
     my $queue = queue();
     my $metrics = NgxQueues::Metrics->new($server->client);

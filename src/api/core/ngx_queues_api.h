@@ -79,6 +79,13 @@ typedef enum {
 } ngx_queues_api_body_e;
 
 
+/* queues_rate_limit applies its rates to each of these separately */
+typedef enum {
+    NGX_QUEUES_API_MAIN_BUCKETS = 0,
+    NGX_QUEUES_API_ACK_BUCKETS
+} ngx_queues_api_buckets_e;
+
+
 typedef struct ngx_queues_api_s  ngx_queues_api_t;
 
 typedef void (*ngx_queues_api_start_pt)(ngx_queues_api_t *api);
@@ -116,6 +123,8 @@ typedef struct {
 #define NGX_QUEUES_API_DESTROYS      0x1000  /* implied by the method DELETE */
 #define NGX_QUEUES_API_BULK          0x2000  /* deletes, moves or skips many
                                                messages; implies DESTROYS */
+#define NGX_QUEUES_API_ACK_RATE      0x4000  /* an ack or an extension: counts
+                                               in NGX_QUEUES_API_ACK_BUCKETS */
 #define NGX_QUEUES_API_UUID_LAST     0x8000  /* its path ends with a UUID, so
                                                other words do not match it */
 
@@ -387,8 +396,11 @@ ngx_int_t ngx_queues_api_new_id(ngx_queues_api_t *api, u_char *id,
 /*
  * Counts a call that is permitted against queues_rate_limit.  NGX_DECLINED with
  * api->error set where it is over a limit.
+ * With the first, the route decides whether and in which buckets it counts.
  */
 ngx_int_t ngx_queues_api_limit(ngx_queues_api_t *api);
+ngx_int_t ngx_queues_api_limit_in(ngx_queues_api_t *api,
+    ngx_queues_api_buckets_e set);
 
 /*
  * Tells the limit the id of the call's queue, which may be spelled otherwise
@@ -399,11 +411,11 @@ void ngx_queues_api_limit_learn(ngx_queues_api_t *api, uint64_t queue);
 
 
 /*
- * Receipt handles.  NGX_ERROR after it has answered that too many invalid ones
- * have come from the client's address; counts some more of them.
+ * Applies the limit on invalid receipt handles, and counts so many more for the
+ * client's address.  NGX_ERROR after it has responded with 429.
  */
-ngx_int_t ngx_queues_api_handle_limit(ngx_queues_api_t *api);
-void ngx_queues_api_handle_count(ngx_queues_api_t *api, ngx_uint_t n);
+ngx_int_t ngx_queues_api_handle_limit(ngx_queues_api_t *api,
+    ngx_uint_t ninvalid);
 
 /* As ngx_queues_base_handle_parse(); raw is the content of a JSON string. */
 ngx_int_t ngx_queues_api_handle_open(ngx_queues_api_t *api, ngx_str_t *raw,

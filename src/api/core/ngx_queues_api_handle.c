@@ -7,32 +7,41 @@
 #include "../../stat/ngx_queues_stat.h"
 
 
+/*
+ * Many tenants can share an address, so one's mistake must not stop the others'
+ * workers.  Anyone can add the header: the tag protects a handle from guessing,
+ * and an invalid one costs no Redis call.
+ */
+
 ngx_int_t
-ngx_queues_api_handle_limit(ngx_queues_api_t *api)
+ngx_queues_api_handle_limit(ngx_queues_api_t *api, ngx_uint_t ninvalid)
 {
-    struct sockaddr  *sockaddr;
+    ngx_connection_t  *c;
 
-    sockaddr = api->op->request->connection->sockaddr;
-
-    api->retry_after = ngx_queues_stat_invalid_wait(api->qmcf, sockaddr);
-
-    if (api->retry_after == 0) {
+    if (ninvalid == 0 && api->op->request->headers_in.authorization) {
         return NGX_OK;
     }
 
-    return ngx_queues_api_error(api, NGX_QUEUES_API_RATE_LIMITED, NULL,
+    c = api->op->request->connection;
+
+    api->retry_after = ngx_queues_stat_invalid_wait(api->qmcf, c->sockaddr);
+
+    if (api->retry_after) {
+        return ngx_queues_api_error(api, NGX_QUEUES_API_RATE_LIMITED, NULL,
                          "Too many invalid receipt handles from this address. "
                          "Retry after the Retry-After delay.");
-}
-
-
-void
-ngx_queues_api_handle_count(ngx_queues_api_t *api, ngx_uint_t n)
-{
-    if (n) {
-        ngx_queues_stat_invalid_add(api->qmcf,
-                                    api->op->request->connection->sockaddr, n);
     }
+
+    if (ninvalid
+        && ngx_queues_stat_invalid_add(api->qmcf, c->sockaddr, ninvalid))
+    {
+        ngx_log_error(NGX_LOG_ERR, c->log, 0,
+                      "too many invalid receipt handles from %V: for up to a "
+                      "minute, its invalid handles get 429, and so do valid "
+                      "ones without an Authorization header", &c->addr_text);
+    }
+
+    return NGX_OK;
 }
 
 

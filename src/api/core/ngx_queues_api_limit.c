@@ -1,15 +1,33 @@
 
 /*
- * Unauthorized requests and unknown routes are not rate limited, so that they
- * cannot use up a tenant's tokens.  Nor are the receipt routes, because
- * rejecting an ack only causes a redelivery.
+ * Unauthorized requests, unknown routes and routes without a permission are not
+ * rate limited, so that strangers cannot use up a tenant's tokens.
+ *
+ * Rejecting an ack causes a redelivery, so those of the Queues and SQS APIs are
+ * exempt too.  One of Pub/Sub or Queen can have thousands of items, so these
+ * count, but in buckets that sends and receives cannot empty.
  */
 
 #include "ngx_queues_api.h"
 #include "../../stat/ngx_queues_stat.h"
 
 
-static uint64_t ngx_queues_api_limit_spelling(ngx_queues_api_t *api);
+static uint64_t ngx_queues_api_limit_spelling(ngx_queues_api_t *api,
+    ngx_queues_api_buckets_e set);
+
+
+ngx_int_t
+ngx_queues_api_limit(ngx_queues_api_t *api)
+{
+    if (api->route->permission.len == 0) {
+        return NGX_OK;
+    }
+
+    return ngx_queues_api_limit_in(api,
+                                   (api->route->flags & NGX_QUEUES_API_ACK_RATE)
+                                   ? NGX_QUEUES_API_ACK_BUCKETS
+                                   : NGX_QUEUES_API_MAIN_BUCKETS);
+}
 
 
 /*
@@ -18,7 +36,7 @@ static uint64_t ngx_queues_api_limit_spelling(ngx_queues_api_t *api);
  */
 
 ngx_int_t
-ngx_queues_api_limit(ngx_queues_api_t *api)
+ngx_queues_api_limit_in(ngx_queues_api_t *api, ngx_queues_api_buckets_e set)
 {
     ngx_str_t                  organization, rest, none = ngx_null_string;
     ngx_uint_t                 n, which;
@@ -32,7 +50,7 @@ ngx_queues_api_limit(ngx_queues_api_t *api)
     which = 0;
 
     if (api->limits->queue.interval && api->ref.len) {
-        api->spelling = ngx_queues_api_limit_spelling(api);
+        api->spelling = ngx_queues_api_limit_spelling(api, set);
 
         if (api->spelling) {
             buckets[n].rate = &api->limits->queue;
@@ -47,8 +65,10 @@ ngx_queues_api_limit(ngx_queues_api_t *api)
 
         buckets[n].rate = &api->limits->organization;
         buckets[n].key = ngx_queues_stat_rate_key(api->qmcf, buckets[n].rate,
-                                          NGX_QUEUES_STAT_RATE_ORGANIZATION,
-                                          &organization, &none);
+                                    set == NGX_QUEUES_API_ACK_BUCKETS
+                                    ? NGX_QUEUES_STAT_RATE_ACKS_OF_ORGANIZATION
+                                    : NGX_QUEUES_STAT_RATE_ORGANIZATION,
+                                    &organization, &none);
         n++;
     }
 
@@ -78,12 +98,14 @@ ngx_queues_api_limit(ngx_queues_api_t *api)
 /* 0 where no queue can be named so */
 
 static uint64_t
-ngx_queues_api_limit_spelling(ngx_queues_api_t *api)
+ngx_queues_api_limit_spelling(ngx_queues_api_t *api,
+    ngx_queues_api_buckets_e set)
 {
     ngx_str_t               name;
     ngx_queues_stat_rate_e  kind;
 
-    kind = NGX_QUEUES_STAT_RATE_NAME;
+    kind = (set == NGX_QUEUES_API_ACK_BUCKETS)
+           ? NGX_QUEUES_STAT_RATE_ACKS_OF_NAME : NGX_QUEUES_STAT_RATE_NAME;
 
     name.data = api->ref.data + 1;
     name.len = api->ref.len - 1;

@@ -514,7 +514,11 @@ ngx_queues_api_reply_get(ngx_queues_http_op_t *op)
         return;
     }
 
-    if (rc == NGX_OK && ngx_queues_api_limit(api) != NGX_OK) {
+    /* the route has no permission, because a valid URL is its credential */
+
+    if (rc == NGX_OK
+        && ngx_queues_api_limit_in(api, NGX_QUEUES_API_MAIN_BUCKETS) != NGX_OK)
+    {
         ngx_queues_api_refuse(op);
         return;
     }

@@ -32,10 +32,6 @@ ngx_queues_api_ack_begin(ngx_queues_api_t *api, ngx_pool_t *pool)
 {
     ngx_queues_api_ack_t  *ctx;
 
-    if (ngx_queues_api_handle_limit(api) != NGX_OK) {
-        return NULL;
-    }
-
     ctx = ngx_pcalloc(pool, sizeof(ngx_queues_api_ack_t));
     if (ctx == NULL) {
         ngx_queues_api_no_memory(api);
@@ -112,8 +108,6 @@ void
 ngx_queues_api_ack_store(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx)
 {
     ngx_uint_t  i;
-
-    ngx_queues_api_handle_count(api, ctx->ninvalid);
 
     if (ctx->invalid.data || ctx->mixed) {
 

@@ -47,7 +47,6 @@ struct ngx_queues_api_ack_s {
     ngx_queues_store_receipt_t  *receipts;
 
     ngx_str_t                    invalid;     /* the first one, or NULL data */
-    ngx_uint_t                   ninvalid;
     ngx_uint_t                   mixed;       /* of several subscriptions */
 
     ngx_uint_t                   waiting;     /* calls */

@@ -66,7 +66,7 @@ ngx_queues_api_ack_id(ngx_queues_api_t *api, ngx_queues_api_ack_t *ctx,
                       api->project.len)
            != 0)
     {
-        if (ctx->ninvalid++ == 0) {
+        if (ctx->invalid.data == NULL) {
             ctx->invalid = *id;
         }
 

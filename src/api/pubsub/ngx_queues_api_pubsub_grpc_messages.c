@@ -439,8 +439,7 @@ ngx_queues_pubsub_grpc_settle(ngx_queues_api_t *api, ProtobufCBinaryData *ids,
 
             /* only the first invalid id is reported */
 
-            if (ctx->ninvalid) {
-                ctx->ninvalid++;
+            if (ctx->invalid.data) {
                 continue;
             }
 

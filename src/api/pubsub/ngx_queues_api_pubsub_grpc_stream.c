@@ -202,7 +202,9 @@ ngx_queues_pubsub_stream_accept(ngx_queues_api_t *api,
     } else if (stream->request == NULL) {
         stream->heartbeat_due = stream->heartbeats;
 
-    } else if (ngx_queues_api_limit(api) != NGX_OK) {
+    } else if (ngx_queues_api_limit_in(api, NGX_QUEUES_API_ACK_BUCKETS)
+               != NGX_OK)
+    {
         ngx_queues_api_refuse(api->op);
         return NGX_ERROR;
     }
@@ -359,7 +361,7 @@ static void
 ngx_queues_pubsub_stream_respond(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_str_t *json)
 {
-    if (status != NGX_HTTP_TOO_MANY_REQUESTS) {
+    if (status != NGX_HTTP_TOO_MANY_REQUESTS || api->over == NULL) {
         ngx_queues_grpc_respond(api, status, json);
         return;
     }
@@ -367,10 +369,8 @@ ngx_queues_pubsub_stream_respond(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_queues_http_over(api->op, status);
 
     ngx_queues_api_error(api, NGX_QUEUES_API_UNAVAILABLE, NULL,
-                         "The rate limit for %s%s is exceeded. Open a new "
-                         "stream in %ui s.", api->over ? "the " : "",
-                         api->over ? api->over : "invalid ack IDs",
-                         api->retry_after);
+                         "The rate limit for the %s is exceeded. Open a new "
+                         "stream in %ui s.", api->over, api->retry_after);
 }
 
 

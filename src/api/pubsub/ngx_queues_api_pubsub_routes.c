@@ -66,13 +66,16 @@ const ngx_queues_api_route_t  ngx_queues_api_pubsub_routes[] = {
 
     ngx_queues_pubsub_route(POST, NGX_QUEUES_PUBSUB_SUB ":acknowledge",
                             "Acknowledge", "pubsub.consume", ngx_queues_api_ack,
-                            .flags = NGX_QUEUES_API_ACKNOWLEDGES,
+                            .flags = NGX_QUEUES_API_ACKNOWLEDGES
+                                     |NGX_QUEUES_API_ACK_RATE,
                             .body = NGX_QUEUES_API_ANY_BODY,
                             .max = NGX_QUEUES_API_ACK_BODY),
 
     ngx_queues_pubsub_route(POST, NGX_QUEUES_PUBSUB_SUB ":modifyAckDeadline",
                             "ModifyAckDeadline", "pubsub.consume",
-                            ngx_queues_api_ack, .body = NGX_QUEUES_API_ANY_BODY,
+                            ngx_queues_api_ack,
+                            .flags = NGX_QUEUES_API_ACK_RATE,
+                            .body = NGX_QUEUES_API_ANY_BODY,
                             .max = NGX_QUEUES_API_ACK_BODY),
 
     ngx_queues_pubsub_route(GET, NGX_QUEUES_PUBSUB_TOPIC, "GetTopic",

@@ -43,17 +43,20 @@ const ngx_queues_api_route_t  ngx_queues_api_queen_routes[] = {
 
     ngx_queues_queen_post("/api/v1/ack", "QueenAcknowledge", "queen.use.ack",
                           ngx_queues_api_queen_ack,
-                          .flags = NGX_QUEUES_API_ACKNOWLEDGES),
+                          .flags = NGX_QUEUES_API_ACKNOWLEDGES
+                                   |NGX_QUEUES_API_ACK_RATE),
 
     ngx_queues_queen_post("/api/v1/ack/batch", "QueenAcknowledgeBatch",
                           "queen.use.ack", ngx_queues_api_queen_ack_batch,
-                          .flags = NGX_QUEUES_API_ACKNOWLEDGES),
+                          .flags = NGX_QUEUES_API_ACKNOWLEDGES
+                                   |NGX_QUEUES_API_ACK_RATE),
 
     ngx_queues_queen_post("/api/v1/transaction", "QueenTransaction",
                           "queen.use.transaction", ngx_queues_api_queen_tx),
 
     ngx_queues_queen_post("/api/v1/lease/{leaseId}/extend", "QueenExtendLease",
-                          "queen.use.extend", ngx_queues_api_queen_extend),
+                          "queen.use.extend", ngx_queues_api_queen_extend,
+                          .flags = NGX_QUEUES_API_ACK_RATE),
 
     ngx_queues_queen_get("/health", "QueenHealth", "",
                          ngx_queues_api_queen_health),

@@ -43,7 +43,9 @@ ngx_queues_api_acks_add(ngx_queues_api_input_t *item, void *data)
     ngx_str_t                 text = item->value.raw, reply = ngx_null_string;
     ngx_queues_base_handle_t  handle;
 
-    if (item->index == 0 && ngx_queues_api_handle_limit(acks->api) != NGX_OK) {
+    if (item->index == 0
+        && ngx_queues_api_handle_limit(acks->api, 0) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
@@ -139,8 +141,6 @@ ngx_queues_api_acks_start(ngx_queues_api_acks_t *acks,
 {
     ngx_queues_api_t *api = acks->api;
 
-    ngx_queues_api_handle_count(api, acks->nhandles - acks->nreceipts);
-
     if (acks->nreceipts == 0) {
         return NGX_OK;
     }
@@ -167,7 +167,7 @@ static void
 ngx_queues_api_acks_finish(ngx_queues_api_acks_t *acks,
     ngx_queues_store_result_t *result)
 {
-    ngx_uint_t                 i, foreign;
+    ngx_uint_t                 i;
     ngx_queues_api_receipt_e  *outcome;
 
     if (result->code != NGX_QUEUES_STORE_OK) {
@@ -184,19 +184,14 @@ ngx_queues_api_acks_finish(ngx_queues_api_acks_t *acks,
 
     /* only the receive's result shows which queue the path names */
 
-    for (i = 0, foreign = 0; i < acks->nreceipts; i++) {
+    for (i = 0; i < acks->nreceipts; i++) {
         outcome = &acks->results[acks->positions[i]];
 
         if (*outcome == NGX_QUEUES_API_RECEIPT_STALE
             && acks->receipts[i].place.queue != result->place.queue)
         {
             *outcome = NGX_QUEUES_API_RECEIPT_INVALID;
-            foreign++;
         }
-    }
-
-    if (acks->api->op->request) {
-        ngx_queues_api_handle_count(acks->api, foreign);
     }
 }
 

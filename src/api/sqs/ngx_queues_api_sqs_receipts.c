@@ -61,13 +61,9 @@ ngx_queues_sqs_read_receipt(ngx_queues_sqs_t *sqs,
 
     if (memchr(text->value.data, '\\', text->value.len)
         || ngx_queues_api_handle_open(api, &text->value, &handle, buf)
-           != NGX_OK)
+           != NGX_OK
+        || !ngx_queues_text_equal(&handle.project, &api->project))
     {
-        ngx_queues_api_handle_count(api, 1);
-        return ngx_queues_sqs_invalid_handle(sqs);
-    }
-
-    if (!ngx_queues_text_equal(&handle.project, &api->project)) {
         return ngx_queues_sqs_invalid_handle(sqs);
     }
 
@@ -175,9 +171,7 @@ ngx_queues_sqs_receipts(ngx_queues_api_t *api)
     ngx_uint_t                  i, n;
     ngx_queues_store_receipt_t  receipts[NGX_QUEUES_SQS_ITEMS_MAX];
 
-    if (ngx_queues_api_handle_limit(api) != NGX_OK
-        || ngx_queues_sqs_read_entries(sqs) != NGX_OK)
-    {
+    if (ngx_queues_sqs_read_entries(sqs) != NGX_OK) {
         return;
     }
 
