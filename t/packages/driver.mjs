@@ -22,9 +22,10 @@ const describe = (error) => ({ type: error.name, message: error.message, ...erro
 /** @param {import("../../src/clients/node").Job} job */
 async function run(job) {
   print({ event: "start", ...job })
-  const { progress, waitFor, postpone, permanent, fail, failures = Infinity, notJson, resultBytes, result } = job.data ?? {}
+  const { progress, followUp, waitFor, postpone, permanent, fail, failures = Infinity, notJson, resultBytes, result } = job.data ?? {}
 
   if (progress !== undefined) job.progress(progress)
+  if (followUp) await queues.q.send("job")
   while (waitFor && !existsSync(waitFor)) {
     job.signal.throwIfAborted()
     await sleep(10)

@@ -48,6 +48,8 @@ def begin(job):
     data = job.data if isinstance(job.data, dict) else {}
     if "progress" in data:
         job.progress(data["progress"])
+    if "followUp" in data:
+        queues.setdefault("q", Queue("q")).send("job")
     return data
 
 
