@@ -251,6 +251,12 @@ function Quota.exceeds_share(root, bytes, share, exempt)
 end
 
 
+-- Whether an error is PROJECTLIMIT or PROJECTCAP.
+function Quota.is_rejection(failure)
+    return string.find(failure.err, 'QUEUES PROJECT', 1, true) ~= nil
+end
+
+
 -- Makes the next admission read the estimate again.
 function Quota.expire_credit()
     Context.limit.credit = 0

@@ -4,11 +4,15 @@ local Find = ...
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Lease, Log = require('log.lease'), require('log.log')
 local Pop, Wake = require('log.pop'), require('log.wake')
-local Page = require('lib.page')
+local Page, Quota = require('lib.page'), require('lib.quota')
 local call, match, concat = redis.call, string.match, table.concat
 local max, min = math.max, math.min
 
 local LOOK = 50             -- queues looked at in a call
+local MAX_CACHED = 1000     -- rejections
+
+-- root and selector → the project limit's error in an unfinished round
+local rejections, remember_rejection = Lib.bounded_cache(MAX_CACHED)
 
 
 -- The names after one, LOOK at most, from the first on where they are over.
@@ -48,7 +52,8 @@ local function write_round(root, selector, left, soon, last)
 end
 
 
--- Pops of one queue.  Returns as Pop.take().
+-- Pops of one queue.  Returns as Pop.take(), and the error if the project's
+-- limit rejects the group.
 local function take(c, name, group)
     local t = Log.listed(c.context, name) and Log.open(c.context, name)
 
@@ -56,10 +61,10 @@ local function take(c, name, group)
         return -1
     end
 
-    local g = Pop.contact(c, t, group)
+    local g, failure = Pop.contact(c, t, group)
 
     if not g then
-        return -1
+        return -1, Quota.is_rejection(failure) and failure
     end
 
     local next = Pop.take(c, t, g)
@@ -78,6 +83,8 @@ end
 -- It needs a namespace or a task.  The reply is that of log_pop, with an empty
 -- first element; the second is 0 if nothing was found and this round has more
 -- queues.  Its wake-up notification is d.
+-- If a whole round finds nothing, and the project's limit kept the group out of
+-- a queue, the reply is PROJECTLIMIT.
 -- Cost: as of 50 log_pop.
 function Find.log_find(root, args)
     local space, task, group = unpack(args, 1, 3)
@@ -101,11 +108,19 @@ function Find.log_find(root, args)
     local both = space ~= '' and task ~= ''
                  and Lib.call_with('ZMSCORE', Log.of_task(root, task), names)
     local found, more = false, false
+    local round = root .. selector
+    local rejection = left < total and rejections[round]
 
     for i = 1, min(left, #names) do
         left, last = left - 1, names[i]
 
-        local next = both and not both[i] and -1 or take(c, last, group)
+        local next, failure = -1, nil
+
+        if not both or both[i] then
+            next, failure = take(c, last, group)
+        end
+
+        rejection = failure or rejection
 
         if not next then
             found = true
@@ -133,5 +148,9 @@ function Find.log_find(root, args)
     write_round(root, selector, c.out[2] == 0 and left or 0, soon, last)
     Lease.hold(c)
 
-    return c.out
+    if rejection or rejections[round] then
+        remember_rejection(round, rejection or false)
+    end
+
+    return not found and c.out[2] ~= 0 and rejection or c.out
 end

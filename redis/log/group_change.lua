@@ -107,7 +107,7 @@ end
 -- log_seek: a group goes on from another place: the first message of a moment
 -- or later, or the end.  Its leases are over.
 -- to is in ms, or "end".  An empty partition_name means all.  Returns the
--- number of partitions.  Errors: NOQUEUE, NOLANE, GROUPS.
+-- number of partitions.  Errors: NOQUEUE, NOLANE, GROUPS, PROJECTLIMIT.
 -- Cost: O(log lanes).
 function GroupChange.log_seek(root, args)
     local c, to = Log.call(root), tonumber(args.to)

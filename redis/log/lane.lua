@@ -6,7 +6,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Convert = require('lib.report'), require('log.convert')
 local Gap, Log = require('log.gap'), require('log.log')
 local LogQueue, Recover = require('log.queue'), require('log.recover')
-local RepairGroup = require('log.repair_group')
+local Quota, RepairGroup = require('lib.quota'), require('log.repair_group')
 local new_list, call, find = Lib.new_list, redis.call, string.find
 local format, gmatch, match = string.format, string.gmatch, string.match
 local sub, concat, floor, max = string.sub, table.concat, math.floor, math.max
@@ -20,6 +20,11 @@ local CURSOR = '^(%d+):(%d+):([^:]*):(%d+):(%d+):(%d+):(%d+):(%d+)()'
 local IDLE = '^(%d+):(%d+)::0:0:0:0:(%d+)'    -- most cursors; matches faster
 local SEGMENT = '^(%d+):(%d+):(%d+):(%d+):(%d+):(%d+):(%d+)\n()'
 local KNOWN = 10000         -- lanes whose numbers are kept from call to call
+local CURSOR_BYTES = 80     -- what a group keeps for each partition
+
+-- Of the project's memory limit.  Sends alone can take it to 1.2, and a
+-- restarted consumer with a new group must be able to read that backlog.
+local NEW_GROUP_SHARE = 1.25
 
 -- n in all: key of a queue's lanes → name → number
 local kept = { lanes = {}, n = 0 }
@@ -228,14 +233,32 @@ function Lane.begin_at(t, g, from)
 end
 
 
+-- Charges the project for a new group's cursors, or returns PROJECTLIMIT.
+-- Without its first group, a log could not be consumed at all.
+local function admit_group(log, is_first)
+    local root = log.p.root
+
+    if not is_first and Quota.exceeds_share(root, 0, NEW_GROUP_SHARE) then
+        return Report.err('PROJECTLIMIT', format('The project uses over %g times '
+            .. 'its memory limit of %.0f bytes (queues_project_limit), so it '
+            .. 'cannot get another consumer group. Delete unused groups, or ask '
+            .. 'the operator to raise the limit.', NEW_GROUP_SHARE,
+            Context.limit.memory))
+    end
+
+    Quota.charge(root, log.lanes * CURSOR_BYTES)
+end
+
+
 -- Registers a group, which is written at once.  mode: a, from the first
 -- message that there is; n, from now on; t, from the moment from on.  One of
 -- which dead letters were left has its number again.  Returns the group; or
 -- nothing and an error.
 function Lane.register(t, name, mode, from)
     local p, c = t.p, t.c
+    local group_count = call('HLEN', p.groups)
 
-    if call('HLEN', p.groups) >= Log.GROUPS then
+    if group_count >= Log.GROUPS then
         return nil, Report.err('GROUPS', 'the queue has too many groups')
     end
 
@@ -245,8 +268,16 @@ function Lane.register(t, name, mode, from)
     call('ZCARD', LogQueue.groups(p.root))
     Log.numbers(t)
 
+    local is_restored = listed and t.groups > group_count
+    local rejection = Context.limit and not is_restored
+                      and admit_group(t, group_count == 0)
+
+    if rejection then
+        return nil, rejection
+    end
+
     -- its position is unknown: redeliver rather than skip messages
-    if listed and t.groups > call('HLEN', p.groups) then
+    if is_restored then
         Recover.lost(p.name, format('record of group "%s"; redelivering', name))
         mode = 'a'
     end

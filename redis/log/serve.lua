@@ -6,6 +6,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Lease = require('lib.report'), require('log.lease')
 local Log, Pop = require('log.log'), require('log.pop')
 local Wake = require('log.wake')
+local Quota = require('lib.quota')
 local new_list = Lib.new_list
 
 -- positions of arguments
@@ -15,24 +16,17 @@ local LEASE_ID = 13
 local PAUSED_RETRY = 1000   -- ms
 
 
--- Returns the log and the consumer group of a pop, creating them if needed;
--- or nothing and an error.
-local function open_group(scan, request)
+-- Returns the log of a pop, creating it if needed; or nothing and an error.
+local function open_log(context, request)
     local name = request[NAME]
-    local log, failure = Log.open(scan.context, name)
-    local group
-
-    if not log then
-        log, failure = Log.create_queue(scan.context, name, request[ID],
-                                        request[UUID], Log.defaults(name))
-    end
+    local log = Log.open(context, name)
 
     if log then
-        group, failure = Pop.contact(scan, log, request[GROUP],
-                                     request[PARTITION] ~= '')
+        return log
     end
 
-    return group and log, group or failure
+    return Log.create_queue(context, name, request[ID], request[UUID],
+                            Log.defaults(name))
 end
 
 
@@ -51,18 +45,21 @@ local function scan_once(context, pops, first)
         return nil, { '', PAUSED_RETRY, context.now }
     end
 
-    local log, group = open_group(scan, request)
+    local log, failure = open_log(context, request)
+    local group
 
     -- A log that the project's limit does not allow is empty.  But a group that
     -- wants only new messages must learn that it has not been registered.
-    if not log and scan.mode ~= 'n'
-        and string.find(group.err, 'QUEUES PROJECT', 1, true)   -- LIMIT or CAP
-    then
+    if not log and scan.mode ~= 'n' and Quota.is_rejection(failure) then
         return nil, { '', PAUSED_RETRY, context.now }
     end
 
-    if not log then
-        return nil, group
+    if log then
+        group, failure = Pop.contact(scan, log, request[GROUP], partition ~= false)
+    end
+
+    if not group then
+        return nil, failure
     end
 
     if pops[first + 1] and not partition

@@ -1,0 +1,111 @@
+#!/usr/bin/perl
+
+# New consumer groups cannot take a project far past its memory limit.
+
+use strict;
+use warnings;
+
+use List::Util 'sum0';
+use Test::More;
+
+use NgxQueues::Queen;
+use NgxQueues::Wait;
+
+my $PARTITIONS = 600;
+my $LIMIT = 1 << 20;
+my $ROOT = 'ngxq:{acme/shop}';
+
+my $unlimited = NgxQueues::Queen::server();
+my $server = NgxQueues::Queen::server(node_of => $unlimited, workers => 2,
+                                      http => "queues_project_limit * memory=$LIMIT queues=1;");
+my ($setup, $queen) = map { NgxQueues::Queen->new($_) } $unlimited, $server;
+my $redis = $setup->redis;
+
+sub used_share {
+    return sum0(map { $redis->call(qw/MEMORY USAGE/, $_, qw/SAMPLES 0/) // 0 } @{ $redis->call(KEYS => "$ROOT*") }) / $LIMIT;
+}
+
+sub pop_as {
+    my ($group, $log, %query) = @_;
+
+    return $queen->pop($log, consumerGroup => $group, autoAck => 'true', subscriptionMode => 'all', %query);
+}
+
+sub status { my (@pop) = @_; return pop_as(@pop)->{status} }
+
+# More logs than one call of a pop by label inspects. Only the first lacks the group "known".
+
+my @labeled = map { "labeled-$_" } 100 .. 160;
+
+for my $log (@labeled) {
+    $setup->configure($log, namespace => 'shop');
+    $setup->pop($log, consumerGroup => $log eq $labeled[0] ? 'other' : 'known');
+}
+
+$setup->push('unread', 1);
+$setup->push('orders', map { +{ partition => "p$_", payload => $_ } } 1 .. $PARTITIONS);
+
+my ($groups, $response) = (0);
+
+while ($groups++ < 80) {
+    do { $response = pop_as("pod-$groups", 'orders', batch => $PARTITIONS, partitions => $PARTITIONS) }
+        while $response->{status} == 200;
+
+    last if $response->{status} != 204;
+}
+
+is("$response->{status} " . ($response->{json}{code} // ''), '429 project_limit', "group $groups is rejected");
+like($response->{json}{error}, qr/Delete unused groups/, 'with the advice');
+
+my %usage = @{ $redis->call(HGETALL => "$ROOT:u") };
+
+cmp_ok(($usage{bytes} + $usage{added} - $usage{base}) / $LIMIT, '>', 1.25, "only once the project's estimate is that high");
+cmp_ok(used_share(), '<', 1.5, 'but within what the manual says to allow');
+
+# The estimate must stay above the threshold, however it is rounded.
+
+$setup->push('ballast', ('x' x 1000) x 200);
+
+subtest 'a new group' => sub {
+    is(status('new', 'orders', %$_), 429, join ' ', 'a pop with', %$_)
+        for { partition => 'p1' }, { subscriptionMode => 'new' }, { wait => 'true' };
+    is($queen->post('consumer-groups/new/queues/orders/seek', { toEnd => \1 })->{status}, 429, 'a seek');
+    is($redis->call(EXISTS => "$ROOT:lG:new"), 0, 'none has registered it');
+    is($redis->call(EXISTS => "$ROOT:lG:pod-1"), 1, 'unlike an earlier group');
+};
+
+subtest 'what still works' => sub {
+    $setup->push('orders', 'later');
+    is(status('pod-1', 'orders'), 200, 'a known group');
+    is(status('first', 'unread'), 200, "a log's first group");
+    is(status('new', 'missing'), 204, 'a missing log is empty');
+
+    $redis->call(HDEL => $_, 'pod-2') for @{ $redis->call(KEYS => "$ROOT:lg:*") };
+    $redis->call(DEL => @{ $redis->call(KEYS => "$ROOT:lc:*:2") });
+    is(status('pod-2', 'orders'), 200, 'a group whose record was lost');
+};
+
+subtest 'a pop by label' => sub {
+    is(status('known', undef, namespace => 'shop'), 429, 'reports the log that rejects the group');
+
+    for my $log (@labeled[-1, 1, 30]) {
+        $setup->push($log, $log);
+        is(pop_as('known', undef, namespace => 'shop')->{json}{messages}[0]{data}, $log, "but delivers from $log");
+        is(status('known', undef, namespace => 'shop', wait => 'true', timeout => 1000), 429, 'and then reports it again');
+    }
+};
+
+$queen->delete("consumer-groups/pod-$_") for 2 .. $groups;
+ok(wait_for(sub { status('new', 'orders') == 200 }), 'deleting groups makes room');
+is(status('known', undef, namespace => 'shop'), 204, 'also for the pop by label');
+
+subtest 'a project that pushes have filled' => sub {
+    my $items = [({ queue => 'unread', payload => 'x' x 10_000 }) x 5];
+
+    wait_for { $queen->post('push', { items => $items })->{status} == 429 && used_share() > 0.95 };
+    is(status('restarted', 'unread'), 200, 'lets a new group consume the backlog');
+};
+
+$_->finish(allow => [qr/record of group "pod-2"/]) for $server, $unlimited;
+
+done_testing;
