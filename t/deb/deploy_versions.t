@@ -30,7 +30,7 @@ sub restores {
     $machine->sh('queuectl send restored later');
     $machine->restore($snapshot, $options);
 
-    return $machine->eventually('queuectl receive restored --max 10 --ack --raw', qr/\Asaved\n\z/, $name);
+    return $machine->eventually('queuectl -q receive restored --max 10 --ack --raw', qr/\Asaved\n\z/, $name);
 }
 
 sub has_backups {
@@ -109,7 +109,7 @@ END
     has_backups($machine, 'after a rollback, the backups run');
     like($machine->sh('systemctl show -p ExecStartPre redis-server@queues'), qr{/usr/local/sbin/queues-trim-aof .*status=0\b},
          'and so does the repair');
-    $machine->eventually('queuectl receive kept --ack --raw', qr/\Adurable$/, 'nginx still has the socket');
+    $machine->eventually('queuectl -q receive kept --ack --raw', qr/\Adurable$/, 'nginx still has the socket');
 };
 
 subtest 'an installation of 0.10.0' => sub {
@@ -128,7 +128,7 @@ subtest 'an installation of 0.10.0' => sub {
 
     $machine->sh('queuectl queues delete kept --yes');
     $machine->restore($snapshot);
-    $machine->eventually('queuectl receive kept --ack --raw', qr/\Adurable$/, 'its backup has the message');
+    $machine->eventually('queuectl -q receive kept --ack --raw', qr/\Adurable$/, 'its backup has the message');
 
     $machine->bring(release('0.10.0'));
     $machine->sh('apt-get install --allow-downgrades ./*.deb; systemctl restart nginx');
@@ -171,7 +171,7 @@ subtest 'an installation of 0.9.0' => sub {
 
     $machine->sh('queuectl send copied later');
     $machine->sh(upgrade_step(qr/\.manifest/));
-    $machine->eventually('queuectl receive copied --max 10 --raw', qr/\Aearlier\n\z/, 'a copied append-only file is restored');
+    $machine->eventually('queuectl -q receive copied --max 10 --raw', qr/\Aearlier\n\z/, 'a copied append-only file is restored');
 
     $machine->with_reload(upgrade_step(qr/port 0/));
     like($machine->sh('redis-cli -p 6479 ping || true'), qr/Connection refused/, 'the port can be closed');
