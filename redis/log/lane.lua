@@ -242,8 +242,9 @@ local function admit_group(log, is_first)
         return Report.err('PROJECTLIMIT', format('The project uses over %g times '
             .. 'its memory limit of %.0f bytes (queues_project_limit), so it '
             .. 'cannot get another consumer group. Delete unused groups, or ask '
-            .. 'the operator to raise the limit.', NEW_GROUP_SHARE,
-            Context.limit.memory))
+            .. 'the operator to raise the limit. This group is new to "%s".',
+            NEW_GROUP_SHARE, Context.limit.memory,
+            (string.gsub(log.p.name, '%c', '?'))))
     end
 
     Quota.charge(root, log.lanes * CURSOR_BYTES)

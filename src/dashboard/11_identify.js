@@ -76,6 +76,8 @@ function identify(api, root) {
  * @param {string} organization
  */
 function requireOrganization(api, scope, organization) {
-  if (!scope || scope.split("/")[0] === organization) return
-  throw new Refused(MISDIRECTED, "unknown", `The ${api.name} at ${api.at} serves ${scope}, but you chose the organization ${organization}.`)
+  const served = scope?.split("/")[0] ?? organization
+  if (served === organization) return
+  throw new Refused(MISDIRECTED, "unknown",
+    `The ${api.name} at ${api.at} serves the organization ${served}, not ${organization}. To use it, log in with ${served}.`)
 }

@@ -12,7 +12,7 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
   const back = h("button", { type: "button", onclick: () => dialog.close() }, cancel)
   const form = h("form", { novalidate: true, onsubmit },
     h("header", {}, h("h2", { id }, title)),
-    h("div", { class: "inside stack" }, inside, problem),
+    h("div", { class: "inside stack" }, otherProjectNote(), inside, problem),
     h("footer", {}, back, go))
   const dialog = h("dialog", { "aria-labelledby": id }, form)
   const opener = document.activeElement

@@ -64,7 +64,13 @@ function kindLinks() {
 
 let logsProject = null
 
-const shownProject = () => ((kindOfPage().api === QUEEN && logsProject) || currentProject()).replace("/", " / ")
+const projectOfPage = () => (kindOfPage().api === QUEEN && logsProject) || currentProject()
+const shownProject = () => projectOfPage().replace("/", " / ")
+
+function otherProjectNote() {
+  if (!session || projectOfPage() === currentProject()) return null
+  return note(`The logs are in ${projectOfPage()}, not in ${currentProject()}.`, "warn")
+}
 
 function setLogsProject(project) {
   if (!session || project === logsProject) return

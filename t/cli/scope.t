@@ -67,13 +67,18 @@ subtest 'a default project' => sub {
     $cli->ok(qw{config set project globex/lab});
 
     for my $default ($variable, $file) {
-        like(run($default, @$_), qr/\A0 (?!.*warning)/s, "@$_ has no warning") for [qw/logs push orders 1/], [qw/topics create orders/];
+        like(run($default, @$_), qr/\A0 .*warning/, "@$_ warns of another organization")
+            for [qw/logs push orders 1/], [qw/topics create orders/];
         like(($cli->terminal({ %$default, stdin => "n\n" }, qw/topics delete orders/))[1], qr{Delete topic orders in acme/lab},
              'a question names the real project');
         like(run($default, $_, qw/delete orders --yes/), qr{\A0 .*warning: .* not on globex/lab}, "$_ delete only warns")
             for qw/logs topics/;
     }
 
+    my $sibling = { env => { QUEUES_PROJECT => 'acme/jobs' } };
+
+    like(run($sibling, qw/logs push orders 1/), qr/\A0 (?!.*warning)/s, 'logs in a separate project cause no warning');
+    like(run($sibling, qw/logs delete orders --yes/), qr/\A0 .*warning/, 'except in a delete');
     like(run({ env => { QUEUES_PROJECT => 'no-slash' } }, qw/logs list/), qr/\A0 /, 'logs ignore an invalid one');
 };
 

@@ -70,11 +70,15 @@ async function allApis(t) {
 async function logsOfAnotherProject(t) {
   const page = await t.open()
   const shown = () => page.locator("#shown-project").textContent()
-  await page.goto(`${url}/complete#/logs`)
+  await fetch(`${url}/all/api/v1/configure`, { method: "POST", headers: { Authorization: `Bearer ${key}` }, body: '{"queue": "orders"}' })
+  await page.goto(`${url}/complete#/logs/orders`)
   await t.login(page)
   await sections(page).nth(2).waitFor()
   t.is(await shown(), "o / p", "the bar names the project of the logs")
+  await page.getByRole("button", { name: "Delete…" }).click()
+  await page.getByRole("dialog").getByText(`The logs are in o/p, not in o/${t.project}.`).waitFor()
   await t.shot(page, "logs")
+  await page.getByRole("button", { name: "Cancel" }).click()
   await sections(page).getByText("Topics").click()
   await page.getByRole("heading", { level: 1, name: "Topics" }).waitFor()
   t.is(await shown(), `o / ${t.project}`, "and elsewhere that of the login")
@@ -92,7 +96,7 @@ async function anotherOrganization(t) {
 
   for (const route of ["logs", "logs/a", "topics", "topics/abc", "subs", "subs/abc"]) {
     await page.goto(`${url}/foreign?${route}#/${route}`)
-    await page.getByText(/serves globex.*but you chose the organization o/).first().waitFor()
+    await page.getByText("serves the organization globex, not o").first().waitFor()
   }
   await t.shot(page, "foreign")
   t.is(requested.filter((each) => /\/globex\/(api|v1\/projects)\/.*[^/]$/.test(each)), [], "or requested")

@@ -55,7 +55,7 @@ while ($groups++ < 80) {
 }
 
 is("$response->{status} " . ($response->{json}{code} // ''), '429 project_limit', "group $groups is rejected");
-like($response->{json}{error}, qr/Delete unused groups/, 'with the advice');
+like($response->{json}{error}, qr/Delete unused groups.*"orders"/, 'with the advice and the log');
 
 my %usage = @{ $redis->call(HGETALL => "$ROOT:u") };
 
@@ -102,7 +102,7 @@ is(status('known', undef, namespace => 'shop'), 204, 'also for the pop by label'
 subtest 'a project that pushes have filled' => sub {
     my $items = [({ queue => 'unread', payload => 'x' x 10_000 }) x 5];
 
-    wait_for { $queen->post('push', { items => $items })->{status} == 429 && used_share() > 0.95 };
+    wait_for { $queen->post('push', { items => $items })->{status} == 429 && $redis->call(HGET => "$ROOT:u", 'bytes') > $LIMIT };
     is(status('restarted', 'unread'), 200, 'lets a new group consume the backlog');
 };
 

@@ -396,9 +396,11 @@ ngx_int_t ngx_queues_api_new_id(ngx_queues_api_t *api, u_char *id,
 /*
  * Counts a call that is permitted against queues_rate_limit.  NGX_DECLINED with
  * api->error set where it is over a limit.
- * With the first, the route decides whether and in which buckets it counts.
+ * The route decides whether and in which buckets it counts.
  */
 ngx_int_t ngx_queues_api_limit(ngx_queues_api_t *api);
+
+/* The same in the given buckets, whatever the route. */
 ngx_int_t ngx_queues_api_limit_in(ngx_queues_api_t *api,
     ngx_queues_api_buckets_e set);
 

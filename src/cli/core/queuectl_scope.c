@@ -21,22 +21,24 @@ queuectl_scope_must_match(queuectl_t *q)
 
 /*
  * Other commands only warn, because scripts pass one --project to all of them.
- * A default project never stops one, because logs often have their own.
+ * A default project never stops one, because logs often have their own.  In the
+ * same organization, that is not worth a warning on every command either.
  */
 
 static queuectl_exit_e
 queuectl_scope_differs(queuectl_t *q, const char *actual)
 {
     if (queuectl_scope_must_match(q)) {
-        queuectl_error("--project is %s, but at this endpoint the command "
-                       "would act on %s, so nothing was changed.\n"
+        queuectl_error("--project is \"%s\", but at this endpoint the "
+                       "command would act on %s, so nothing was changed.\n"
                        "Pass --project %s, or use another endpoint.",
                        q->project, actual, actual);
         return QUEUECTL_USAGE;
     }
 
     if ((q->command->needs & QUEUECTL_CONFIRMS)
-        || queuectl_given(q, "project"))
+        || queuectl_given(q, "project")
+        || strncmp(actual, q->project, strcspn(actual, "/") + 1) != 0)
     {
         queuectl_error("warning: at this endpoint, the command acts on %s, "
                        "not on %s", actual, q->project);
