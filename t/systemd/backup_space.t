@@ -52,7 +52,7 @@ is(files(), $before, 'keeps the older backups, and no partial file');
 
 $host->sh('cd /var/lib/nginx/queues/acme; for name in {1..2560}; do echo >$name; done');
 $host->sh(qq{install /dev/stdin /usr/local/bin/rsync <<<'[ -z "\${*##*--dry-run*}" ] || exit 9; exec /usr/bin/rsync "\$@"'});
-like(back_up_with(7.5), qr/free 3 MiB/, "the backlog's files count, before they are copied");
+like(back_up_with(6.5), qr/free 4 MiB/, "the backlog's files count, before they are copied");
 is(files(), $before, 'that leaves nothing either');
 
 $host->sh('rm /usr/local/bin/rsync');

@@ -9,6 +9,7 @@ import threading
 import time
 import unittest
 import uuid
+from pathlib import Path
 from unittest import mock
 
 from ngx_queues import Queue, QueuesError, Worker, _http
@@ -123,6 +124,19 @@ class Package(unittest.TestCase):
         self.queue.configure()
         with mock.patch("ngx_queues._http.RESPONSE_SECONDS", 0.1):
             self.queue.request("POST", "/messages/receive", {"waitSeconds": 1})
+
+    def test_concurrent_requests_all_get_the_renewed_key(self):
+        key_file = Path(os.environ["TMPDIR"], "renewed.key")
+        key_file.write_text("qk_old")
+        with mock.patch.dict(os.environ, QUEUES_KEY="",
+                             QUEUES_KEY_FILE=str(key_file)):
+            client = _http.Client(None, None, None)
+        exchanges = [_http.Exchange(client, "GET", self.queue._queues_path, None)
+                     for _ in range(3)]
+        key_file.write_text(os.environ["QUEUES_KEY"])
+        for exchange in exchanges:
+            self.assertIsNone(exchange.finish())
+            self.assertIn("queues", exchange.finish())
 
     def test_result_retries_until_its_timeout(self):
         with (mock.patch("ngx_queues._http.Exchange",
