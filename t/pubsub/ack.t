@@ -225,8 +225,7 @@ is(scalar $p->pull('race', 1), 0, 'gone');
 
 # as many as a body may have, the last of which is one
 
-$client = $s->client(local => '127.0.0.10');
-$last = $client->post($p->path('subscriptions', 'mine', 'acknowledge'),
+my $last = $s->client->post($p->path('subscriptions', 'mine', 'acknowledge'),
     '{"ackIds":[' . '"",' x 300_000 . qq("$id"]}));
 
 is(error($last), '400 400 INVALID_ARGUMENT', 'all that fits, and is none');
