@@ -22,7 +22,7 @@ my $top = $NgxQueues::Process::top;
 my $dir = temp_dir();
 my $CURRENT = $ENV{SENDER} // "$top/$EXAMPLE/sender.py";
 my $RELEASED = "$dir/released.py";
-my ($commit) = slurp("$top/Makefile") =~ /^COMMIT\.release-0\.8\.0 := (\w+)/m;
+my ($commit) = slurp("$top/Makefile") =~ /^COMMIT\.release-0\.8\.0 +:= (\w+)/m;
 
 reap(spawn({ out => $RELEASED }, 'git', '-C', $top, 'show', "$commit:$EXAMPLE/sender.py")) == 0
     or die 'use a full clone: ', slurp($RELEASED);
@@ -371,7 +371,7 @@ sub store_reports {
     return stop($consumer, 'TERM', 60);
 }
 
-my ($commit_9) = slurp("$top/Makefile") =~ /^COMMIT\.release-0\.9\.0 := (\w+)/m;
+my ($commit_9) = slurp("$top/Makefile") =~ /^COMMIT\.release-0\.9\.0 +:= (\w+)/m;
 my %CREATORS = ('0.8.0' => $RELEASED, '0.9.0' => "$dir/released_9.py");
 
 reap(spawn({ out => $CREATORS{'0.9.0'} }, 'git', '-C', $top, 'show', "$commit_9:$EXAMPLE/sender.py")) == 0
