@@ -6,6 +6,7 @@ local Lane, Log = require('log.lane'), require('log.log')
 local LogQueue, Settle = require('log.queue'), require('log.settle')
 local Start, Wake = require('log.start'), require('log.wake')
 local Page = require('lib.page')
+local NewGroup = require('log.new_group')
 local call, concat = redis.call, table.concat
 
 local QUEUES = 1000         -- queues of a call
@@ -132,7 +133,7 @@ function GroupChange.log_seek(root, args)
     local g, failed = Lane.group_named(t, args.group)
 
     if not g then
-        g, failed = Lane.register(t, args.group, 'a')
+        g, failed = NewGroup.register(t, args.group, 'a')
     end
 
     if failed then

@@ -11,6 +11,7 @@
 local Start = ...
 local Lib, Lane = require('lib.lib'), require('log.lane')
 local Wake = require('log.wake')
+local NewGroup = require('log.new_group')
 local call, match = redis.call, string.match
 
 local CACHED = 10000
@@ -60,7 +61,7 @@ end
 function Start.subscribe(scan, log, name, pinned)
     local default = name == '__QUEUE_MODE__'
     local mode = (default or scan.mode == 'e') and 'a' or scan.mode
-    local group, failure = Lane.register(log, name, mode, scan.from)
+    local group, failure = NewGroup.register(log, name, mode, scan.from)
 
     -- a group whose record was lost redelivers from the head
     local restarted = group and mode ~= 'a' and group.mode == 'a'

@@ -8,7 +8,7 @@
  * count, but in buckets that sends and receives cannot empty.
  */
 
-#include "ngx_queues_api.h"
+#include "ngx_queues_api_limit.h"
 #include "../../stat/ngx_queues_stat.h"
 
 

@@ -7,6 +7,7 @@
 #include "ngx_queues_api_operations.h"
 #include "ngx_queues_api_request.h"
 #include "ngx_queues_api_site.h"
+#include "ngx_queues_api_limit.h"
 
 
 static ngx_int_t ngx_queues_api_check_redirect(ngx_http_request_t *r);

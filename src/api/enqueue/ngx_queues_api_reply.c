@@ -18,6 +18,7 @@
  */
 
 #include "ngx_queues_api_reply.h"
+#include "../core/ngx_queues_api_limit.h"
 #include "../core/ngx_queues_api_operations.h"
 #include "../../base/message/ngx_queues_base_prefer.h"
 

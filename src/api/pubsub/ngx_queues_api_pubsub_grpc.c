@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_api_pubsub_grpc.h"
+#include "../core/ngx_queues_api_limit.h"
 
 
 #define NGX_QUEUES_PUBSUB_GRPC_PACKAGE   "/google.pubsub.v1."

@@ -4,6 +4,7 @@
  */
 
 #include "ngx_queues_api_pubsub_grpc_stream.h"
+#include "../core/ngx_queues_api_limit.h"
 #include "../core/ngx_queues_api_operations.h"
 
 

@@ -2,6 +2,7 @@
 /* CreateQueue, UpdateQueue, PauseQueue and ResumeQueue. */
 
 #include "ngx_queues_api_queues.h"
+#include "../core/ngx_queues_api_limit.h"
 #include "../../store/queue/ngx_queues_store_schedule.h"
 
 

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_queues.h"
+#include "../core/ngx_queues_api_limit.h"
 #include "../core/ngx_queues_api_problems.h"
 
 

@@ -1,5 +1,6 @@
 
 #include "ngx_queues_api_messages.h"
+#include "../core/ngx_queues_api_limit.h"
 #include "../core/ngx_queues_api_operations.h"
 #include "../core/ngx_queues_api_wait.h"
 

@@ -5,6 +5,7 @@
  */
 
 #include "ngx_queues_api_sqs.h"
+#include "../core/ngx_queues_api_limit.h"
 #include "../core/ngx_queues_api_request.h"
 
 

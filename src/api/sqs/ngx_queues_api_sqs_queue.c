@@ -4,6 +4,7 @@
  */
 
 #include "ngx_queues_api_sqs_settings.h"
+#include "../core/ngx_queues_api_limit.h"
 
 
 static void ngx_queues_sqs_create_try(ngx_queues_sqs_t *sqs);

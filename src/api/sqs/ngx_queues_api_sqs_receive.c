@@ -4,6 +4,7 @@
  */
 
 #include "ngx_queues_api_sqs_message.h"
+#include "../core/ngx_queues_api_limit.h"
 
 
 typedef struct {

@@ -6,6 +6,7 @@
  */
 
 #include "ngx_queues_api_sqs_message.h"
+#include "../core/ngx_queues_api_limit.h"
 #include "../../base/text/ngx_queues_base_utf8.h"
 
 
