@@ -58,7 +58,11 @@ sub files {
 
     my @found;
 
-    find(sub { push @found, $File::Find::name if -f && /\A[0-9a-f]{16}\z/ }, $dir);
+    # nginx can remove a folder during the search.
+
+    no warnings 'File::Find';    ## no critic (ProhibitNoWarnings)
+
+    find({ no_chdir => 1, wanted => sub { push @found, $_ if -f && m{/[0-9a-f]{16}\z} } }, $dir);
 
     return grep { !m{/nodes\.d/} } @found;
 }
