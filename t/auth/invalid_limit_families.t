@@ -36,11 +36,15 @@ my %from = (
 my %client = map { $_ => $s->client(%{ $from{$_} }) } keys %from;
 my @limited = grep { $_ ne '127.0.0.7' && $_ ne 'unix' } sort keys %client;
 
+# With an Authorization header, valid handles are exempt.
+
+my @no_key = (headers => { Authorization => undef });
+
 sub ack {
     my ($from, @handles) = @_;
 
     return $client{$from}->post('/v1/receipts/ack',
-        { receiptHandles => \@handles }, fresh => 1);
+        { receiptHandles => \@handles }, fresh => 1, @no_key);
 }
 
 sub statuses { join ' ', map { $_->{status} } @_ }
@@ -60,7 +64,7 @@ sub limited {
                $c->post('/v1/receipts/visibility', { entries => [{
                    receiptHandle => $m[9]{receiptHandle},
                    visibilityTimeoutSeconds => 0,
-               }] }))
+               }] }, @no_key))
     {
         is("$r->{status} " . ($r->{json}{error} // $r->{body}),
            '429 rate_limited', "$from, $name: limited");

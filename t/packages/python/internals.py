@@ -131,7 +131,8 @@ class Package(unittest.TestCase):
         with mock.patch.dict(os.environ, QUEUES_KEY="",
                              QUEUES_KEY_FILE=str(key_file)):
             client = _http.Client(None, None, None)
-        exchanges = [_http.Exchange(client, "GET", self.queue._queues_path, None)
+        path = self.queue._queues_path
+        exchanges = [_http.Exchange(client, "GET", path, None)
                      for _ in range(3)]
         key_file.write_text(os.environ["QUEUES_KEY"])
         for exchange in exchanges:
