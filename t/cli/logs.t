@@ -261,7 +261,7 @@ is(logs(qw/retry lots --all/)->{err}, "queuectl: 0 messages pushed again\n", 'no
 # some are gone by the time that it comes to them
 
 my $slow = NgxQueues::Server->new(
-    node_of => $s, http => 'limit_req_zone "x" zone=slow:32k rate=40r/s;',
+    node_of => $s, http => 'limit_req_zone "x" zone=slow:1m rate=40r/s;',
     locations => 'location /api/v1/ { queues_queen_api o/p; }'
                  . 'location ~ /retry$ { limit_req zone=slow burst=999; queues_queen_api o/p; }');
 

@@ -29,7 +29,7 @@ my %obstacle = (
     map { $_ => 'location ~ /receive$ { limit_req zone=once; limit_req_log_level info;'
                 . " limit_req_status $_; proxy_pass http://127.0.0.1:%%PORT%%; }" } 429, 403);
 my %port = map { $_ => free_port() } keys %obstacle;
-my $obstacles = 'limit_req_zone $uri zone=once:64k rate=1r/m;' . join '', map {
+my $obstacles = 'limit_req_zone $uri zone=once:1m rate=1r/m;' . join '', map {
     "server { listen 127.0.0.1:$port{$_}; $obstacle{$_}"
     . ' location / { proxy_pass http://127.0.0.1:%%PORT%%; } }'
 } keys %obstacle;

@@ -13,7 +13,7 @@ use NgxQueues::Push;
 use NgxQueues::Wait;
 
 my $p = NgxQueues::Push->new(clock => 1,
-    http => 'limit_req_zone $uri zone=once:64k rate=1r/m;',
+    http => 'limit_req_zone $uri zone=once:1m rate=1r/m;',
     server => 'location = /limited { queues_push_target limited *;'
               . ' limit_req zone=once; limit_req_log_level info; empty_gif; }');
 my %policy = (delaysSeconds => [86400], pauseAfterSeconds => 60);

@@ -14,7 +14,7 @@ use NgxQueues::Queue;
 use NgxQueues::Wait;
 
 my $site = NgxQueues::Push->new(
-    http => 'limit_req_zone all zone=once:32k rate=1r/m; limit_req_log_level info;',
+    http => 'limit_req_zone all zone=once:1m rate=1r/m; limit_req_log_level info;',
     server => targets(limited => 'limit_req zone=once; limit_req_status 403; try_files /none =404;',
                       intercepted => 'proxy_intercept_errors on; error_page 404 /x; proxy_pass http://127.0.0.1:%%PORT%%/none;'));
 my $start = 'The endpoint returned 308. Redirects are not followed.';

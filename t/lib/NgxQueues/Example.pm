@@ -32,7 +32,7 @@ use Test::More ();
 use NgxQueues::Cli;
 use NgxQueues::Docs 'block';
 use NgxQueues::Process qw/spawn gone reap free_port temp_dir spurt slurp
-                          sanitizer_env sanitizer_reports/;
+                          sanitizer_env sanitizer_reports preload_library/;
 use NgxQueues::Tls;
 use NgxQueues::Wait;
 
@@ -354,6 +354,9 @@ sub nginx_start {
     my $dir = $self->{dir};
     my ($env, $prefix) = sanitizer_env();
     my $before = $self->links;
+
+    $env = { %$env, LD_PRELOAD => preload_library('large_pages') };
+
     my $pid = spawn({ out => "$dir/$name.out", env => $env, death => 'TERM' },
         $ENV{TEST_NGINX_BINARY} || 'nginx', '-p', $dir, '-c',
         "$dir/etc/nginx/$name.conf", '-e', "$dir/$name.log");

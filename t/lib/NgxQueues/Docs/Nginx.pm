@@ -18,7 +18,7 @@ use File::Path 'make_path';
 
 use NgxQueues::Jwt;
 use NgxQueues::Process qw/spawn reap free_port temp_dir spurt slurp sanitizer_env
-                          sanitizer_reports/;
+                          sanitizer_reports preload_library/;
 use NgxQueues::Tls;
 
 sub new {
@@ -133,6 +133,9 @@ sub check {
     spurt($conf, $text);
 
     my ($env, $prefix) = sanitizer_env();
+
+    $env = { %$env, LD_PRELOAD => preload_library('large_pages') };
+
     my $status = reap(spawn({ out => "$conf.out", env => $env },
         $ENV{TEST_NGINX_BINARY} || 'nginx', '-t', '-p', $dir, '-c', $conf,
         '-e', "$dir/error.log"), 30);
