@@ -4,6 +4,7 @@
 #include "../base/crypto/ngx_queues_base_mac.h"
 #include "../base/crypto/ngx_queues_base_sigv4.h"
 #include "../base/text/ngx_queues_base_text.h"
+#include "../net/ngx_queues_net_authority.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -107,11 +108,13 @@ ngx_queues_auth_sigv4_request(ngx_http_request_t *r, ngx_pool_t *pool,
 
     /* HTTP/3 does not turn ":authority" into a header */
 
-    if (r->headers_in.host == NULL && r->host_end) {
+    if (r->headers_in.host == NULL) {
         ngx_str_set(&header->key, "host");
-        header->value.data = r->host_start;
-        header->value.len = r->host_end - r->host_start;
-        header++;
+        header->value = ngx_queues_net_authority(r);
+
+        if (header->value.len) {
+            header++;
+        }
     }
 
     sig->nheaders = header - sig->headers;

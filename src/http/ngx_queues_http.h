@@ -313,6 +313,12 @@ ngx_str_t *ngx_queues_http_secret(ngx_http_request_t *r);
  */
 ngx_uint_t ngx_queues_http_client_gone(ngx_queues_http_op_t *op);
 
+/*
+ * Takes the write handler of a waiting request.  While its read handler is
+ * ngx_http_test_reading(), it also ends with 499 if an HTTP/3 client cancels it.
+ */
+void ngx_queues_http_watch_cancel(ngx_http_request_t *r);
+
 
 /*
  * Is called before the first look at the store.  A wake and the answer to that

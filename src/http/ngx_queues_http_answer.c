@@ -1,8 +1,6 @@
 
 #include "ngx_queues_http.h"
 
-#include <poll.h>
-
 
 static ngx_int_t ngx_queues_http_send(ngx_http_request_t *r,
     ngx_uint_t status, ngx_str_t *type, ngx_chain_t *out, off_t size);
@@ -163,30 +161,4 @@ ngx_queues_http_add_header(ngx_http_request_t *r, const char *name,
     h->value = *value;
 
     return NGX_OK;
-}
-
-
-ngx_uint_t
-ngx_queues_http_client_gone(ngx_queues_http_op_t *op)
-{
-    struct pollfd      pfd;
-    ngx_connection_t  *c;
-
-    c = op->request->connection;
-
-    if (c->error || c->read->pending_eof) {
-        return 1;
-    }
-
-#if (NGX_HTTP_V2)
-    if (op->request->stream) {
-        c = op->request->stream->connection->connection;
-    }
-#endif
-
-    pfd.fd = c->fd;
-    pfd.events = POLLRDHUP;
-    pfd.revents = 0;
-
-    return poll(&pfd, 1, 0) == 1;
 }

@@ -59,7 +59,7 @@ ngx_queues_http_park(ngx_queues_http_op_t *op, ngx_str_t *root,
     ngx_queues_http_drop_body(op);
 
     r->read_event_handler = ngx_http_test_reading;
-    r->write_event_handler = ngx_http_request_empty_handler;
+    ngx_queues_http_watch_cancel(r);
 
     if (c->read->ready) {
 

@@ -3,6 +3,7 @@
 
 #include "ngx_queues_api_enqueue.h"
 #include "../core/ngx_queues_api_site.h"
+#include "../../net/ngx_queues_net_authority.h"
 
 
 /* grouping the lines by name takes quadratic time */
@@ -193,22 +194,21 @@ ngx_queues_api_request_names(ngx_table_elt_t **lines, ngx_uint_t n,
 }
 
 
-/* the Host header has the port, but a host in the request line overrides it */
+/* the authority has the port, but a host in the request line overrides it */
 
 static ngx_str_t
 ngx_queues_api_request_host(ngx_http_request_t *r)
 {
-    ngx_str_t        *server;
-    ngx_table_elt_t  *host;
+    ngx_str_t  *server, host;
 
     server = &r->headers_in.server;
-    host = r->headers_in.host;
+    host = ngx_queues_net_authority(r);
 
-    if (host
-        && ngx_queues_base_host_length(&host->value) == server->len
-        && ngx_strncasecmp(host->value.data, server->data, server->len) == 0)
+    if (host.len
+        && ngx_queues_base_host_length(&host) == server->len
+        && ngx_strncasecmp(host.data, server->data, server->len) == 0)
     {
-        return host->value;
+        return host;
     }
 
     return *server;

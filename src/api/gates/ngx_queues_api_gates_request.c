@@ -162,11 +162,13 @@ ngx_queues_gate_wait(ngx_queues_gate_request_t *gated, ngx_msec_int_t delay)
      * location to decide about a client that has closed its side.
      */
 
-    if (gated->ticket.has_place
-        && ngx_queues_gate_watch_client(gated->request) != NGX_OK)
-    {
-        gated->deadline = ngx_current_msec - gated->ticket.stalled;
-        delay = 0;
+    if (gated->ticket.has_place) {
+        ngx_queues_http_watch_cancel(gated->request);
+
+        if (ngx_queues_gate_watch_client(gated->request) != NGX_OK) {
+            gated->deadline = ngx_current_msec - gated->ticket.stalled;
+            delay = 0;
+        }
     }
 
     ngx_add_timer(&gated->ticket.event, (ngx_msec_t) ngx_max(delay, 0));

@@ -4,6 +4,7 @@
  */
 
 #include "ngx_queues_api_sqs.h"
+#include "../../net/ngx_queues_net_authority.h"
 
 
 static ngx_str_t
@@ -85,13 +86,9 @@ ngx_queues_sqs_url(ngx_queues_sqs_t *sqs, ngx_str_t *name)
                   : ngx_queues_text_is(&proto->value, "https");
     }
 
-    if (r->headers_in.host) {
-        host = r->headers_in.host->value;
+    host = ngx_queues_net_authority(r);
 
-    } else if (r->host_start && r->host_end) {
-        host = (ngx_str_t) { r->host_end - r->host_start, r->host_start };
-
-    } else {
+    if (host.len == 0) {
         host = (ngx_str_t) { sizeof(address), address };
 
         if (ngx_connection_local_sockaddr(r->connection, &host, 1) != NGX_OK) {

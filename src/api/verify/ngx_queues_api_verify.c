@@ -6,6 +6,7 @@
 #include "../core/ngx_queues_api_request.h"
 #include "../core/ngx_queues_api_site.h"
 #include "../../base/crypto/ngx_queues_base_sliced.h"
+#include "../../net/ngx_queues_net_authority.h"
 #include "../../stat/ngx_queues_stat_metrics.h"
 
 
@@ -354,8 +355,7 @@ ngx_queues_api_verify_body(ngx_queues_api_t *api,
     request->body = op->body;
     request->method = r->main->method_name;
     request->uri = r->main->unparsed_uri;
-    request->host = r->headers_in.host ? r->headers_in.host->value
-                                       : r->headers_in.server;
+    request->host = ngx_queues_net_authority(r);
 
     verdict = NGX_QUEUES_BASE_UNCHECKED;
 
