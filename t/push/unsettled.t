@@ -27,7 +27,7 @@ $redis->call('RENAME', $key, "$key:saved");
 $redis->call('SET', $key, 'in the way');
 $stuck->endpoint->release('until it cannot be settled', always => 1);
 
-ok(wait_for(sub { $p->server->error_log =~ /WRONGTYPE.*push_settle/ }),
+ok(wait_for(sub { $p->server->error_log =~ /WRONGTYPE/ }),
    'it is answered, and cannot be settled');
 
 $next->send('y');

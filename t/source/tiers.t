@@ -138,7 +138,7 @@ my ($steps) = qx{t/tools/release_test misspelled 2>&1} =~ /^Unknown step "misspe
 
 # These would download their servers, or need programs that CI does not install.
 
-$steps =~ s/ (?:newer-redis|valkey|clients)\b//g;
+$steps =~ s/ (?:newer-redis|current|clients)\b//g;
 
 my $output = qx{t/tools/release_test $steps};
 
