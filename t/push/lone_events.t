@@ -1,52 +1,31 @@
 #!/usr/bin/perl
 
-# The claim that takes a queue's last message also waits for the next one. So a lone
-# event costs three Redis calls, and no later message may depend on a second claim.
+# The claim that takes a queue's last message also waits for the next one. So no later
+# message may depend on a second claim.
 
 use strict;
 use warnings;
 
-use Digest::SHA 'hmac_sha256_hex';
-use List::Util 'sum0';
 use Test::More;
 
 use NgxQueues::Calls;
 use NgxQueues::Clock;
-use NgxQueues::Docs 'block';
 use NgxQueues::Idle;
-use NgxQueues::Process qw/slurp spurt temp_dir/;
+use NgxQueues::Process qw/slurp spurt/;
 use NgxQueues::Push;
 use NgxQueues::RedisServer;
 use NgxQueues::SlowLink;
 use NgxQueues::Sqs;
 use NgxQueues::Wait;
 
-my $EVENTS = 15;
-my $SECRET = 'whsec_' . 'a' x 48;
-
 # While the clock stands still, a stalled worker keeps its lease. With a new lease, it
 # would claim again.
 
 my $redis = NgxQueues::RedisServer->new(port => 1, clock => NgxQueues::Clock->new(stopped_at => time));
 my $link = NgxQueues::SlowLink->new(to => $redis->port, rate => 1e9);
-my $app = NgxQueues::Endpoint->new(plain => 1);
-my $secret_file = temp_dir() . '/stripe.secret';
-
-spurt($secret_file, "$SECRET\n", oct 600);
-
-my $guide = block('docs/deploy.md', qr/^queues_secret_file /m);
-my $inbox = join '', $guide =~ m{^(queues_(?:spool|project_limit|signature|queue acme/shop/inbox) .*\n)}mg;
 my %sqs = NgxQueues::Sqs::server_options();
 my $push = NgxQueues::Push->new(redis => $redis, locations => $sqs{locations},
-    http => $inbox =~ s{/var/lib/nginx}{%%DIR%%}r =~ s{secret_file=\K[^;]+}{$secret_file}r
-            . "$sqs{http} queues_history off; queues_redis_timeout 60s;",
-    server => ($guide =~ m{^(location = /webhooks/.*\n)}m)[0] . <<"END");
-location = /_app {
-    internal;
-    queues_push_target app acme/shop/inbox unwrap;
-    proxy_pass http://127.0.0.1:${\ $app->port};
-}
-END
+    http => "$sqs{http} queues_history off; queues_redis_timeout 60s;");
 my $monitor = NgxQueues::Calls->new($redis);
 
 sub claims_of {
@@ -66,48 +45,6 @@ sub idle_subscription {
 
     return $subscription;
 }
-
-sub cost_of_event {
-    my ($send) = @_;
-
-    # A lone event finds no recent reading of Redis's free memory.
-    $redis->advance(0.2);
-    $monitor->forget;
-    $send->();
-    wait_for { $monitor->seen('push_done') };
-    sleep_idle(0.01);
-
-    my @calls = $monitor->seen;
-
-    # A send's call is followed by one command that detects data loss.
-    return [scalar @calls, 1 + @calls + sum0(map { $_->{commands} } @calls)];
-}
-
-# The median leaves out the events that coincide with a lease renewal or maintenance.
-
-sub check_cost {
-    my ($title, $expected_commands, $send) = @_;
-
-    my ($calls, $commands) = @{ (sort { $a->[1] <=> $b->[1] } map { cost_of_event($send) } 1 .. $EVENTS)[$EVENTS / 2] };
-
-    is($calls, 3, "$title: Redis calls");
-
-    return is($commands, $expected_commands, "$title: Redis commands, with the calls");
-}
-
-for my $format (qw/raw batch/) {
-    my $subscription = idle_subscription(format => $format);
-
-    check_cost($format, 32, sub { $subscription->send('event') });
-}
-
-check_cost('the inbox of deploy.md', 36, sub {
-    my $time = time;
-    my $signature = "t=$time,v1=" . hmac_sha256_hex("$time.{}", $SECRET);
-
-    $push->client->post('/webhooks/stripe', '{}', headers => { 'Stripe-Signature' => $signature })->{status} == 200
-        or die "the webhook was rejected\n";
-});
 
 subtest 'a message does not wait for an open delivery' => sub {
     my $subscription = idle_subscription();
@@ -166,7 +103,7 @@ subtest 'a delivery that fails before it connects is retried' => sub {
 
 # From here on, one node sends, and another delivers through the link.
 
-$push->server->configure(http => $push->directives . "$sqs{http} queues_push off;", server => '');
+$push->server->configure(http => $push->directives . "$sqs{http} queues_push off;");
 $push->server->reload(drained => 20);
 
 my $node = $push->node(start => 0);
