@@ -60,6 +60,8 @@ subtest 'before a restart' => sub {
     isnt($doctor->{status}, 0, 'and fails');
 
     for (['on nopass +ping', $WARNS], ['on nopass ~cache:* +@all', $WARNS], ['off %R~* +@all', $WARNS],
+         (map { ["on nopass ~* +\@all -\@$_", $WARNS] } qw/write stream hash sortedset set string keyspace slow fast/),
+         ['on nopass ~ngxq:* +@all', ''],
          ['on nopass ~* +@all -@dangerous -@scripting -@admin', ''], ['off ~* &* +@all', ''])
     {
         set_default($redis, $_->[0]);

@@ -19,10 +19,21 @@
 
 static void ngx_queues_redis_default_user_loading_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_default_user_dry_run(ngx_queues_redis_link_t *l,
+    ngx_uint_t write);
 static void ngx_queues_redis_default_user_dry_run_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_default_user_without_dry_run(
     ngx_queues_redis_link_t *l);
+
+
+/* one of each ACL category that a rule such as -@hash can deny */
+
+static const ngx_str_t  ngx_queues_redis_default_user_writes[] = {
+    ngx_string("XDEL"), ngx_string("HDEL"), ngx_string("ZREM"),
+    ngx_string("SREM"), ngx_string("SET"), ngx_string("UNLINK"),
+    ngx_null_string
+};
 
 
 void
@@ -99,13 +110,6 @@ ngx_queues_redis_default_user_loading_done(void *data,
 {
     ngx_queues_redis_link_t *l = data;
 
-    /* ACL GETUSER would show more, but also reveals password hashes */
-
-    static ngx_str_t  args[] = {
-        ngx_string("ACL"), ngx_string("DRYRUN"), ngx_string("default"),
-        ngx_string("XDEL"), ngx_string("ngxq:projects"), ngx_string("0")
-    };
-
     if (reply == NULL) {
         return;
     }
@@ -118,11 +122,33 @@ ngx_queues_redis_default_user_loading_done(void *data,
     }
 
     if (!ngx_queues_text_is(&reply->str, "dry_run")
-        || l->shard->inspect->default_user.dry_run_failed
-        || ngx_queues_redis_link_query(l, args,
-                                     sizeof(args) / sizeof(ngx_str_t),
-                                     ngx_queues_redis_default_user_dry_run_done)
-           != NGX_OK)
+        || l->shard->inspect->default_user.dry_run_failed)
+    {
+        ngx_queues_redis_default_user_without_dry_run(l);
+        return;
+    }
+
+    ngx_queues_redis_default_user_dry_run(l, 0);
+}
+
+
+/* ACL GETUSER would show more, but also reveals password hashes. */
+
+static void
+ngx_queues_redis_default_user_dry_run(ngx_queues_redis_link_t *l,
+    ngx_uint_t write)
+{
+    ngx_str_t  args[] = {
+        ngx_string("ACL"), ngx_string("DRYRUN"), ngx_string("default"),
+        ngx_queues_redis_default_user_writes[write],
+        ngx_string("ngxq:projects"), ngx_string("ngxq:projects")
+    };
+
+    l->shard->inspect->default_user.next_write = write + 1;
+
+    if (ngx_queues_redis_link_query(l, args, sizeof(args) / sizeof(ngx_str_t),
+                                    ngx_queues_redis_default_user_dry_run_done)
+        != NGX_OK)
     {
         ngx_queues_redis_default_user_without_dry_run(l);
     }
@@ -134,6 +160,8 @@ ngx_queues_redis_default_user_dry_run_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply)
 {
     ngx_queues_redis_link_t *l = data;
+
+    ngx_uint_t  allowed, next;
 
     if (reply == NULL) {
         return;
@@ -148,8 +176,16 @@ ngx_queues_redis_default_user_dry_run_done(void *data,
         return;
     }
 
+    allowed = ngx_queues_text_is(&reply->str, "OK");
+    next = l->shard->inspect->default_user.next_write;
+
+    if (allowed && ngx_queues_redis_default_user_writes[next].len) {
+        ngx_queues_redis_default_user_dry_run(l, next);
+        return;
+    }
+
     ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_DEFAULT_USER,
-                                 !ngx_queues_text_is(&reply->str, "OK"),
+                                 !allowed,
                                  "\"default\" may not write ngxq:* keys");
     ngx_queues_redis_probe_writes(l);
 }
