@@ -1,0 +1,80 @@
+#!/usr/bin/perl
+
+# "Settings and data" and "Back up the volumes" of docs/install/docker.md.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Compose qw/check_out run attempt follow secret client compose_dir $PAGE $QUEUES/;
+use NgxQueues::Docs 'block';
+use NgxQueues::Process qw/slurp spurt/;
+use NgxQueues::Wait;
+
+my $dir = compose_dir();
+
+sub log_drivers {
+    return run('docker inspect -f {{.HostConfig.LogConfig.Type}} $(docker compose ps -q queues redis)') =~ tr/\n/ /r;
+}
+
+sub appendfsync { return run('docker compose exec redis redis-cli CONFIG GET appendfsync | tail -n 1') }
+
+check_out();
+
+# The last line has no end, as some editors leave it.
+
+spurt("$dir/.env", 'COMPOSE_PROJECT_NAME=second');
+run('docker compose up -d --wait');
+is(log_drivers(), 'json-file json-file ', "without the variable, the logs have the engine's driver");
+is(appendfsync(), "always\n", 'Redis syncs each write');
+
+my $key = follow(qr/^cd src/);
+my $client = client($key);
+
+subtest 'the logs' => sub {
+    is(log_drivers(), 'local local ', 'the first block selects a driver');
+
+    run('docker compose exec queues sh -c "$1"', 'head -c 120M /dev/urandom | base64 -w 4000 >/proc/1/fd/1');
+    cmp_ok(run('docker logs second-queues-1 | wc -c'), '<', 110e6, 'which keeps 100 MB of 168');
+};
+
+spurt("$dir/.env", slurp("$dir/.env") . <<'END');
+REDIS_APPENDFSYNC=everysec
+QUEUES_BACKLOG="* disk after=0"
+QUEUES_SPOOL="/var/lib/nginx/spool min_free=0"
+END
+follow(qr/^cd src/);
+is(scalar(() = slurp("$dir/.env") =~ /LOG_DRIVER/g), 1, 'the first block can be repeated');
+is(appendfsync(), "everysec\n", '.env changes a setting');
+
+subtest 'a backup' => sub {
+    my ($function, $back_up, $restore) = map { block($PAGE, $_) } qr/^in_volumes\(\)/, qr/^backup=/, qr/tar -x/;
+    my $on_disk = 'waiting' x 200;
+
+    $client->post($QUEUES, { name => 'orders' });
+    $client->post("$QUEUES/orders/messages", { body => $on_disk });
+    like(run('docker compose exec queues find /var/lib/nginx/queues/acme -type f'), qr/./, 'a message is in the backlog');
+
+    run('docker compose stop redis');
+    like($client->post('/api/v1/push', { items => [{ queue => 'log', payload => 'spooled' }] })->{body},
+         qr/"buffered"/, 'and one in the spool');
+
+    my $backup = run($function . $back_up . 'echo "$backup"') =~ s/\n//r;
+
+    is((stat $backup)[2] & oct 777, oct 600, 'only its owner can read it');
+
+    my ($status, $output) = attempt("backup=$backup\n$function$restore");
+
+    ok($status && $output =~ /not empty/, 'volumes with data are not overwritten');
+
+    run('docker compose down -v');
+    run("backup=$backup\n$function$restore");
+    is(secret('key'), $key, 'empty ones get the key');
+    is($client->post("$QUEUES/orders/messages/receive", {})->{json}{messages}[0]{body}, $on_disk, 'the waiting message');
+    ok(wait_for(sub { $client->get('/api/v1/pop/queue/log')->{body} =~ /"spooled"/ }, 60), 'and the spooled one');
+    is($client->post("$QUEUES/orders/messages", { body => $on_disk })->{status}, 201, 'they are writable');
+    unlike(run('docker volume ls -q'), qr/^(?!second_)./m, "no other project's volume was used");
+};
+
+done_testing;

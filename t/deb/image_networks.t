@@ -1,0 +1,106 @@
+#!/usr/bin/perl
+
+# "Push to another container" of docs/install/docker.md, and the networks of an override.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Compose qw/check_out run follow client compose_dir $PAGE $QUEUES/;
+use NgxQueues::Docs 'block';
+use NgxQueues::Endpoint;
+use NgxQueues::Process qw/slurp spurt/;
+use NgxQueues::Wait;
+
+my $dir = compose_dir();
+my $inbox = block($PAGE, qr/queues_push_target/);
+my $REPLAY = qr{(?=.*"POST /webhooks\?source=test )(?=.*^Host: 127\.0\.0\.1:8000$).*^Hello$}ms;
+
+check_out();
+
+my $client = client(follow(qr/^cd src/));
+
+# The application prints one request.
+
+run('docker build -t example/app -f - ../../docs/examples/queues <<<"$1"', <<'END');
+FROM debian:trixie-slim
+RUN apt-get update && apt-get install -y --no-install-recommends python3
+COPY print_request.py /
+RUN sed -i s/127.0.0.1/0.0.0.0/ /print_request.py
+STOPSIGNAL SIGKILL
+CMD ["python3", "-u", "/print_request.py", "3000"]
+END
+
+sub replay_ok {
+    my ($container, $name) = @_;
+
+    my $log;
+
+    wait_at_most { ($log = qx{docker logs $container 2>&1}) =~ $REPLAY } 60;
+
+    return like($log, $REPLAY, $name);
+}
+
+subtest 'an application in the override' => sub {
+    my $override = block($PAGE, qr/example\/app/);
+
+    spurt("$dir/conf.d/inbox.conf", $inbox, oct 644);
+    spurt("$dir/compose.override.yaml", $override =~ s/^  app:\n.*\n//mr);
+    like(follow(qr/source=test/), qr/"messageId"/, 'the broker accepts a webhook before the application exists');
+
+    spurt("$dir/compose.override.yaml", $override);
+    run('docker compose up -d app');
+    replay_ok('ngx_queues-app-1', 'and replays it with its host and body');
+    run('docker compose rm -sf app');
+};
+
+# Docker resolves a name on the network that sorts first, which is the application's.
+
+subtest 'an application in its own project, with its own "redis"' => sub {
+    my $cache = 'docker exec myapp-redis-1 redis-cli';
+
+    $client->post($QUEUES, { name => 'earlier' });
+    run('docker compose -p myapp -f - up -d <<<"$1"', 'services: { app: { image: example/app }, redis: { image: "redis:8" } }');
+    spurt("$dir/compose.override.yaml", block($PAGE, qr/myapp_default/));
+    follow(qr/source=test/);
+
+    replay_ok('myapp-app-1', 'gets the webhook');
+    is(run('docker compose exec queues getent hosts redis | cut -d " " -f 1'),
+       run('docker inspect -f "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}" myapp-redis-1'),
+       'although "redis" now means its cache');
+    is($client->get("$QUEUES/earlier")->{status}, 200, 'the broker still has its queues');
+    is(run("$cache DBSIZE"), "0\n", 'and stores nothing in the cache');
+};
+
+subtest 'an application on the machine' => sub {
+    my $app = NgxQueues::Endpoint->new(plain => 1, host => '0.0.0.0', port => 3000);
+    my ($proxy_pass, $extra_hosts) = slurp("$NgxQueues::Process::top/$PAGE") =~ /`(proxy_pass [^`]+|extra_hosts: [^`]+)`/g;
+
+    spurt("$dir/conf.d/inbox.conf", $inbox =~ s/set \$app .*\n *proxy_pass .*/$proxy_pass/r);
+    spurt("$dir/compose.override.yaml", "services:\n  queues:\n    ports: [127.0.0.1:8000:8000]\n    $extra_hosts\n");
+    follow(qr/source=test/);
+    is(($app->wait(1))[0]{body}, 'Hello', 'gets the webhook');
+    unlink "$dir/conf.d/inbox.conf";
+};
+
+subtest 'other overrides' => sub {
+    spurt("$dir/compose.override.yaml", <<'END');
+services: { queues: { networks: [own] }, redis: { networks: [own] } }
+networks: { own: {} }
+END
+    run('docker compose up -d --wait');
+    is($client->get("$QUEUES/earlier")->{status}, 200, 'both services can move to another network');
+    is(run('docker run --rm --network ngx_queues_own --entrypoint redis-cli redis:8 -h redis PING'), "PONG\n",
+       'where an exporter finds "redis"');
+
+    spurt("$dir/compose.override.yaml", <<'END');
+services:
+  queues: { network_mode: host, ports: !reset [], environment: { QUEUES_REDIS: 127.0.0.1:6379 } }
+  redis: { network_mode: host }
+END
+    run('docker compose up -d --wait');
+    is($client->get("$QUEUES/earlier")->{status}, 200, "or to the machine's");
+};
+
+done_testing;
