@@ -20,6 +20,10 @@ sub log_drivers {
 
 sub appendfsync { return run('docker compose exec redis redis-cli CONFIG GET appendfsync | tail -n 1') }
 
+# Returns the output of a script that continues after an error, as in a terminal.
+
+sub paste { my ($script) = @_; return (attempt("set +e\n$script"))[1] }
+
 check_out();
 
 # The last line has no end, as some editors leave it.
@@ -36,7 +40,10 @@ subtest 'the logs' => sub {
     is(log_drivers(), 'local local ', 'the first block selects a driver');
 
     run('docker compose exec queues sh -c "$1"', 'head -c 120M /dev/urandom | base64 -w 4000 >/proc/1/fd/1');
-    cmp_ok(run('docker logs second-queues-1 | wc -c'), '<', 110e6, 'which keeps 100 MB of 168');
+
+    my $kept = run('docker logs second-queues-1 | wc -c');
+
+    ok($kept > 50e6 && $kept < 110e6, 'which keeps at most 100 MB of 168') or diag($kept);
 };
 
 spurt("$dir/.env", slurp("$dir/.env") . <<'END');
@@ -56,25 +63,30 @@ subtest 'a backup' => sub {
     $client->post("$QUEUES/orders/messages", { body => $on_disk });
     like(run('docker compose exec queues find /var/lib/nginx/queues/acme -type f'), qr/./, 'a message is in the backlog');
 
-    run('docker compose stop redis');
+    unlike(paste($back_up), qr/\.tar/, 'without the function, no backup is shown');
+    unlike(paste($function =~ s/_messages:/_moved:/r . $back_up), qr/\.tar/, 'nor without the messages');
+    is(run('ls ~ | grep -c tar || :'), "0\n", 'and no file is left');
+
+    run('docker volume rm second_moved; docker compose stop redis');
     like($client->post('/api/v1/push', { items => [{ queue => 'log', payload => 'spooled' }] })->{body},
          qr/"buffered"/, 'and one in the spool');
 
-    my $backup = run($function . $back_up . 'echo "$backup"') =~ s/\n//r;
+    my $backup = (paste($function . $back_up) =~ m{(/\S+\.tar)$})[0];
 
     is((stat $backup)[2] & oct 777, oct 600, 'only its owner can read it');
 
-    my ($status, $output) = attempt("backup=$backup\n$function$restore");
+    like(paste("backup=$backup\n$function$restore"), qr/not empty/, 'volumes with data are not overwritten');
 
-    ok($status && $output =~ /not empty/, 'volumes with data are not overwritten');
+    run('docker compose down; sed -i s/=second/=restored/ .env; tar -cf ~/other.tar .env; head -c 3000 "$1" >~/cut.tar', $backup);
+    paste("backup=~/$_.tar\n$function$restore") for qw/other cut/;
+    unlike(run('docker volume ls -q'), qr/restored/, 'another file, or a part of one, is not restored');
 
-    run('docker compose down -v');
     run("backup=$backup\n$function$restore");
-    is(secret('key'), $key, 'empty ones get the key');
+    is(secret('key'), $key, 'empty volumes get the key');
     is($client->post("$QUEUES/orders/messages/receive", {})->{json}{messages}[0]{body}, $on_disk, 'the waiting message');
     ok(wait_for(sub { $client->get('/api/v1/pop/queue/log')->{body} =~ /"spooled"/ }, 60), 'and the spooled one');
     is($client->post("$QUEUES/orders/messages", { body => $on_disk })->{status}, 201, 'they are writable');
-    unlike(run('docker volume ls -q'), qr/^(?!second_)./m, "no other project's volume was used");
+    unlike(run('docker volume ls -q'), qr/^(?!second_|restored_)./m, "no other project's volume was used");
 };
 
 done_testing;

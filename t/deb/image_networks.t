@@ -101,6 +101,17 @@ services:
 END
     run('docker compose up -d --wait');
     is($client->get("$QUEUES/earlier")->{status}, 200, "or to the machine's");
+
+    my ($reset) = slurp("$NgxQueues::Process::top/docs/upgrading.md") =~ /`(hostname: [^`]+)`/;
+
+    spurt("$dir/compose.override.yaml", <<"END");
+services:
+  queues: { network_mode: "service:vpn", ports: !reset [], environment: { QUEUES_REDIS: 127.0.0.1:6379 } }
+  redis: { network_mode: "service:vpn", $reset }
+  vpn: { image: example/app, ports: [127.0.0.1:8080:8080] }
+END
+    run('docker compose down; docker compose up -d --wait');
+    is($client->get("$QUEUES/earlier")->{status}, 200, "or, with the upgrade's step, to that of a third service");
 };
 
 done_testing;
