@@ -94,11 +94,12 @@ subtest 'a gate' => sub {
 
     like($site->logged($_), qr/^499 abandoned /, "$_ ends while it waits") for qw{/get /post /kept/post /early};
     $site->await_counts(1, 0, 'they lose their places');
-    $app->respond($running);
-    response($holder);
 
     my $kept = start('/kept/running', body => 'pay');
 
+    $site->await_counts(1, 1);
+    $app->respond($running);
+    response($holder);
     $running = $app->take;
     is($running->{uri}, '/kept/running', 'and never run');
     cancel($kept);
