@@ -173,27 +173,28 @@ unit_blocks(void)
 
         text.len = EVP_EncodeBlock(digits, bytes, (int) data.len);
 
-        from = unit_copy(&data);
-        to = unit_copy(&text);
-        memset(to.data, 0, to.len);
+        from = unit_guarded_copy(&data);
+        to = unit_guarded(text.len);
 
         done = ngx_queues_base_base64_encode_blocks(to.data, from.data,
                                                     from.len);
         encodes &= (done % 3 == 0 && !memcmp(to.data, digits, done / 3 * 4));
-
-#if (defined __x86_64__)
-        encodes &= (data.len - done < 16 || !__builtin_cpu_supports("ssse3"));
-#endif
+        encodes &= (data.len - done < 48 || !unit_has_vectors());
 
         memcpy(to.data, digits, to.len);
+
+        done = ngx_queues_base_base64_decode_blocks(from.data, to.data,
+                                                    from.len);
+        decodes &= (data.len - done < 48 || !unit_has_vectors());
+
         memset(from.data, 0, from.len);
 
         (void) ngx_queues_base_base64_decode(from.data, to.data,
                                              ngx_queues_base_base64_size(&to));
         decodes &= unit_same(&from, &data);
 
-        free(from.data);
-        free(to.data);
+        unit_free_guarded(&from);
+        unit_free_guarded(&to);
     }
 
     unit_ok(encodes, "every length is encoded", NULL);

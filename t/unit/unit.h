@@ -14,6 +14,14 @@
 
 #define UNIT_ROWS(table)  (sizeof(table) / sizeof(table[0]))
 
+#if (defined __x86_64__)
+#define unit_has_vectors()  __builtin_cpu_supports("ssse3")
+#elif (defined __aarch64__)
+#define unit_has_vectors()  1
+#else
+#define unit_has_vectors()  0
+#endif
+
 
 static unsigned  unit_tests;
 static unsigned  unit_failed;
@@ -76,6 +84,51 @@ unit_copy(ngx_str_t *text)
     ngx_memcpy(copy.data, text->data, text->len);
 
     return copy;
+}
+
+
+/* A buffer that ends at a guard page, for runs without sanitizers */
+
+static ngx_inline ngx_str_t
+unit_guarded(size_t len)
+{
+    u_char  *p;
+    size_t   page, size;
+
+    page = getpagesize();
+    size = ngx_align(len, page);
+
+    p = mmap(NULL, size + page, PROT_READ|PROT_WRITE, MAP_PRIVATE|MAP_ANON, -1, 0);
+
+    if (p == MAP_FAILED || mprotect(p + size, page, PROT_NONE) != 0) {
+        abort();
+    }
+
+    return (ngx_str_t) { len, p + size - len };
+}
+
+
+static ngx_inline ngx_str_t
+unit_guarded_copy(ngx_str_t *text)
+{
+    ngx_str_t  copy;
+
+    copy = unit_guarded(text->len);
+    ngx_memcpy(copy.data, text->data, text->len);
+
+    return copy;
+}
+
+
+static ngx_inline void
+unit_free_guarded(ngx_str_t *text)
+{
+    size_t  page, size;
+
+    page = getpagesize();
+    size = ngx_align(text->len, page);
+
+    (void) munmap(text->data + text->len - size, size + page);
 }
 
 
