@@ -127,6 +127,7 @@ my $first = $s->redis;
 
 $s->configure(redis => $elsewhere);
 $s->reload(drained => 20);
+wait_for { $elsewhere->has_library } 60;
 is($s->client->get($q->path)->{status}, 404, 'another Redis has no queue');
 $s->configure(redis => $first);
 $s->reload(drained => 20);

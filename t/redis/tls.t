@@ -71,6 +71,11 @@ sub works {
     local $Test::Builder::Level = $Test::Builder::Level + 1;
 
     my $c = with($http);
+
+    # If localhost is also ::1, the first connection can fail.
+
+    wait_for { $c->get('/v1/organizations/o/projects/p/queues')->{status} != 503 };
+
     my $q = eval {
         NgxQueues::Queue->new($s, client => $c, name => 'q',
                               project => 'o/w' . ++$projects)
