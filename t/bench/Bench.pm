@@ -203,6 +203,22 @@ sub one {
     return { body => BODY, %more };
 }
 
+# A JSON document of short fields. The load generator replaces the default digits
+# with running numbers, so that all bodies differ.
+
+sub json_body {
+    my ($size, $digits) = @_;
+
+    $digits //= '#' x 8;
+
+    my $free = $size - length '{"end":""}';
+    my $field = qq("field_%02d":"value-0-$digits",);
+    my $field_size = length sprintf $field, 0;
+
+    return '{' . join('', map { sprintf $field, $_ % 100 } 1 .. $free / $field_size)
+           . '"end":"' . 'x' x ($free % $field_size) . '"}';
+}
+
 sub ten { { messages => [ map { one(@_) } 1 .. 10 ] } }
 
 sub receive_ten { request('p', "$_[0]/messages/receive",

@@ -16,7 +16,7 @@ use NgxQueues::Wait;
 
 use Bench;
 
-my $BODY = Bench::BODY;
+our $BODY = Bench::json_body(200);
 my $SIZE = length $BODY;
 
 my (%instances, @pids);
@@ -194,7 +194,7 @@ sub daemon {
     push @pids, spawn({ out => $log, env => { PATH => "$ENV{PATH}:/usr/sbin" } },
                       'taskset', '-c', Bench::server_core(), @command);
 
-    wait_for { IO::Socket::INET->new("127.0.0.1:$port") } 10
+    wait_for { IO::Socket::INET->new("127.0.0.1:$port") } 60
         or die "$command[0] did not start: ", slurp($log);
 
     return $pids[-1];

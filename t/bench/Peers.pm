@@ -36,11 +36,10 @@ sub ours {
     my $instance = Brokers::build_of(
         'MODULE', $options{sync} ? ('--appendfsync', 'always') : ());
 
-    return Compare::standard($OURS, $instance) if !$options{spread};
+    Bench::on($instance, sub { queues($options{spread}) }) if $options{spread};
 
-    Bench::on($instance, sub { queues($options{spread}) });
-
-    return Brokers::ngx_queues($OURS, $instance, 'w%%%%', %options);
+    return Brokers::ngx_queues($OURS, $instance, $options{spread} ? 'w%%%%' : Compare::new_queue($instance),
+                               %options, message => { body => $Brokers::BODY });
 }
 
 sub brokers {

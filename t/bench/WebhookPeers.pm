@@ -9,16 +9,15 @@ use warnings;
 
 use IPC::Open2;
 use JSON::PP qw/decode_json encode_json/;
-use List::Util qw/first min reductions sum0/;
-use POSIX ();
-use Time::HiRes qw/clock_gettime sleep/;
+use List::Util qw/first min reductions/;
+use Time::HiRes 'sleep';
 
-use NgxQueues::Process qw/children slurp/;
 use NgxQueues::Tls;
 
 use Bench;
 use Figures;
 use Push 'HOST';
+use Usage qw/cpu_seconds megabytes/;
 use WebhookServers;
 
 my $EVENT = '{"id":"########","text":"' . 'x' x 997 . '"}';
@@ -59,29 +58,6 @@ my @WORKLOADS = (
     { title => '30 endpoints beside 3 that hang', pattern => 'steady', endpoints => \@STEADY, count => 990,
       intervalMs => 20 },
 );
-
-sub with_descendants { return map { ($_, with_descendants(children($_))) } @_ }
-
-# Unlike Bench::cpu_time(), this includes the threads and children that have exited.
-
-sub cpu_seconds {
-    my (@pids) = @_;
-
-    return sum0 map {
-        my @stat = split ' ', slurp("/proc/$_/stat") =~ s/.*\)//sr;
-        my $process_clock = -8 * ($_ + 1) + 2;
-
-        @stat ? clock_gettime($process_clock) + ($stat[13] + $stat[14]) / POSIX::sysconf(POSIX::_SC_CLK_TCK) : 0;
-    } with_descendants(@pids);
-}
-
-# The proportional set size counts PostgreSQL's shared memory once.
-
-sub megabytes {
-    my (@pids) = @_;
-
-    return sum0(map { slurp("/proc/$_/smaps_rollup") =~ /^Pss:\s+(\d+)/m } with_descendants(@pids)) * 1024 / 1e6;
-}
 
 sub start_driver {
     my ($files) = @_;

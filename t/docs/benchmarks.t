@@ -49,6 +49,7 @@ sub figure_rows {
 my ($packages) = $results =~ /^## The packages\n(.*?)^#/ms;
 my ($node, $adapter, $python) = split /the module `|the Python package/, $packages;
 my ($node_cpu) = split /^Memory:/m, $node;
+my ($rabbitmq_cpu) = $page =~ /^\| CPU per message.*\n((?:\|.*\n)+)/m;
 my ($webhook_cpu) = $page =~ /^\| \*\*CPU per delivered event.*\n((?:\| [^*].*\n)+)/m;
 
 # Our CPU time per webhook, divided by that of the peer that takes less
@@ -61,19 +62,23 @@ sub webhook_shares {
     return map { $own->[$_] / min($svix->[$_], $webhookx->[$_]) } 0 .. $#$own;
 }
 
-# The rates of ngx_queues and NATS, from the first row with this name
+# Our cell and NATS's in the first row with this name: "CPU (rate)"
 
-sub rates {
+sub broker_cells {
     my ($name) = @_;
 
-    return map { (column($results, qr/^\Q$name\E$/, $_))[0] =~ s/.*\(|[,)]//gr } 1, 2;
+    return map { (column($results, qr/^\Q$name\E$/, $_))[0] } 1, 2;
 }
 
-sub readme_rates {
-    my ($own, $nats) = rates(@_);
+sub rate { return rounded((broker_cells(@_))[0] =~ s/.*\(|\)//gr) }
 
-    return rounded($own) . ($own < $nats ? ' **(we lose)**' : ''), rounded($nats);
+sub nats_ratio {
+    my ($own, $nats) = map { s/ .*//r } broker_cells(@_);
+
+    return $own / $nats;
 }
+
+sub rabbitmq_ratios { return map { tr/*//dr } column($rabbitmq_cpu, $_[0], 3) }
 
 sub readme_ratio {
     my ($ratio) = @_;
@@ -84,11 +89,16 @@ sub readme_ratio {
 my @node = column($node_cpu, qr/./, 1);
 my @python = column($python, qr/./, 1);
 my @webhooks = webhook_shares(qr/./);
+my @small = rabbitmq_ratios(qr/^200 bytes/);
+my @large = rabbitmq_ratios(qr/^10 KB/);
+my @nats = map { nats_ratio($_) } map { ("Send $_", "Receive $_, then ack", "Ack and receive $_") } 1, 10;
 
 is_deeply(figure_rows($summary), [
-    [ 'Unbatched, syncing every second', readme_rates('Send 1') ],
-    [ 'The same, in batches of 10', readme_rates('Send 10') ],
-    [ 'Unbatched, syncing every write as in the deployment guide', readme_rates('Send 1, fsync always') ],
+    [ 'Server ÷ **RabbitMQ**, 200 bytes of JSON', readme_ratio(min @small) . ', in batches',
+      readme_ratio(max @small) . ', at 100 per second' ],
+    [ 'Server ÷ **RabbitMQ**, 10 KB of JSON', readme_ratio(min @large) . ', unbatched',
+      readme_ratio(max @large) . ', in batches' ],
+    [ 'Server ÷ NATS JetStream, one queue', readme_ratio(min @nats), readme_ratio(max @nats) . ', for sends in batches' ],
     [ 'Node.js package ÷ BullMQ', readme_ratio(min @node) . ', in batches',
       readme_ratio(max @node) . ', with one sequential sender' ],
     [ 'Python package ÷ Celery', readme_ratio(min @python), readme_ratio(max @python) ],
@@ -96,18 +106,19 @@ is_deeply(figure_rows($summary), [
       readme_ratio(max @webhooks) . ', with 1,000 new connections' ],
 ], "the README's tables");
 
-is_deeply([ (map { column($node_cpu, $_, 1) } qr/batchSize/, qr/sequential/),
+is_deeply([ (map { rabbitmq_ratios($_) } qr/^200.*batched/, qr/per second/, qr/^10 KB/), nats_ratio('Send 10'),
+            (map { column($node_cpu, $_, 1) } qr/batchSize/, qr/sequential/),
             map { webhook_shares($_) } qr/backlog/, qr/One event each/ ],
-          [ min(@node), max(@node), min(@webhooks), max(@webhooks) ], 'they name the best and worst loads');
+          [ min(@small), max(@small), min(@large), max(@large), max(@nats),
+            min(@node), max(@node), min(@webhooks), max(@webhooks) ], 'they name the best and worst loads');
 
-is_deeply([ $summary =~ /one sender reaches (\S+),/ ],
-          [ rounded(column($results, qr/^Jobs of 200 bytes, 1 sender/, 1)) ], 'the rate of one sender');
+cmp_ok(scalar(() = $summary =~ s/^\|.*//mgr =~ /\S+/g), '<=', 70, 'little prose follows them');
 
-is_deeply([ $summary =~ /NATS (?:JetStream )?(\d+\.\d+)/g ], [ uniq $results =~ /NATS (\d+\.\d+)/g ],
-          "NATS's versions");
+is_deeply([ $summary =~ /NATS (\d+\.\d+)/, $summary =~ /RabbitMQ (\d+\.\d+)/ ],
+          [ $results =~ /NATS (\d+\.\d+)/, $page =~ /RabbitMQ (\d+\.\d+)/ ], "the peers' versions");
 
-is_deeply([ $page =~ /accept (\S+) .* or (\S+) in batches/ ],
-          [ map { rounded((rates($_))[0]) } 'Send 1', 'Send 10' ], 'sends per second');
+is_deeply([ /accepts? (\S+) small .* or (\S+) in batches/ ], [ map { rate($_) } 'Send 1', 'Send 10' ], 'sends per second')
+    for $summary, $page;
 
 is_deeply([ $page =~ /they take (\S+) times/g ],
           [ map { rounded($_) } column($results, qr/^All CPU, minimal client/, 1) ], 'jobs without a package');

@@ -1,0 +1,225 @@
+package RabbitMq;
+
+# ngx_queues beside one RabbitMQ node's quorum queues, from send to ack. Both sync
+# before they confirm. The client for both is in rabbitmq/.
+
+use strict;
+use warnings;
+
+use Cwd 'abs_path';
+use File::Basename 'dirname';
+use IPC::Open2;
+use JSON::PP 'decode_json';
+
+use NgxQueues::Process qw/free_port slurp spurt temp_dir/;
+use NgxQueues::Toolchains 'go_build';
+
+use Bench;
+use Brokers;
+use Compare;
+use Figures;
+use Usage qw/cpu_seconds megabytes/;
+
+# Options of the client: for both, and for only one protocol.
+
+my %BATCHED = (http => [-batch => 10], amqp => [-senders => 1, -window => 160, -consumers => 1, -batch => 50]);
+my @SMALL = (-messages => $Compare::MESSAGES);
+my @LARGE = (-messages => $Compare::MESSAGES / 4, -size => 10_000);
+
+# The 1,000 queues come last, because they stay.
+
+my @WORKLOADS = (
+    { title => '200 bytes', both => \@SMALL },
+    { title => '200 bytes, separate acks', both => \@SMALL, http => ['-separate-acks'] },
+    { title => '200 bytes, batched', both => [-messages => 2 * $Compare::MESSAGES], %BATCHED },
+    { title => '10 KB', both => \@LARGE },
+    { title => '10 KB, batched', both => \@LARGE, %BATCHED },
+    { title => '200 bytes, 100 per second', both => [-messages => 300, -rate => 100], latency => 1 },
+    { title => '200 bytes, 1,000 queues', both => [-messages => $Compare::MESSAGES / 4, -queues => 1000] },
+);
+
+my $client;
+
+# A server is a hash of its name, protocol, pids and the client's options.
+
+sub ngx_queues {
+    my ($variable, $name) = @_;
+
+    my $instance = Brokers::build_of($variable, qw/--appendfsync always --auto-aof-rewrite-percentage 100/);
+
+    die "The servers would sync to a tmpfs; set TMPDIR to a directory on a disk\n"
+        if qx{df --output=fstype ${\ $instance->redis->dir}} =~ /tmpfs/;
+
+    Bench::pin($instance->pid);
+    $instance->configure(http => 'queues_push off; client_body_buffer_size 512k;');
+    $instance->reload(drained => 20);
+
+    return { name => $name, protocol => 'http', pids => [$instance->pid, $instance->redis->pid],
+             options => [-url => $instance->url . Bench::API . '/p/queues', -key => $instance->key] };
+}
+
+# Erlang and epmd are beside the program, or else in PATH. Nothing listens beyond loopback.
+
+sub rabbitmq {
+    my ($dir, $port, $epmd_port) = (temp_dir(), free_port(), free_port());
+    my $bin = abs_path(dirname($ENV{BENCH_RABBITMQ}));
+
+    spurt("$dir/rabbitmq.conf", "listeners.tcp.1 = 127.0.0.1:$port\ndistribution.listener.interface = 127.0.0.1\n");
+    spurt("$dir/plugins", "[].\n");
+
+    my @environment = (
+        'env', '-i', "HOME=$dir", "PATH=$bin:$ENV{PATH}", 'LANG=C.UTF-8',
+        "ERL_EPMD_PORT=$epmd_port", 'ERL_EPMD_ADDRESS=127.0.0.1',
+        'ERL_AFLAGS=+S 1:1 -kernel inet_dist_use_interface {127,0,0,1}',
+        'RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=+stbt u +sbwt none +sbwtdcpu none +sbwtdio none',
+        'RABBITMQ_NODENAME=bench@localhost', 'RABBITMQ_DIST_PORT=' . free_port(),
+        "RABBITMQ_CONF_ENV_FILE=$dir/none", "RABBITMQ_CONFIG_FILE=$dir/rabbitmq.conf",
+        "RABBITMQ_ADVANCED_CONFIG_FILE=$dir/none.config", "RABBITMQ_ENABLED_PLUGINS_FILE=$dir/plugins",
+        "RABBITMQ_MNESIA_BASE=$dir/data", "RABBITMQ_LOG_BASE=$dir",
+        'RUNNING_UNDER_SYSTEMD=1',      # Erlang then replaces the script's process
+    );
+    my @pids = (Brokers::daemon($epmd_port, @environment, 'epmd'),
+                Brokers::daemon($port, @environment, $ENV{BENCH_RABBITMQ}));
+    my ($version) = join('', map { slurp($_) } glob "$dir/*.log") =~ /Starting (RabbitMQ \S+)/;
+
+    return { name => $version // 'RabbitMQ', protocol => 'amqp', pids => \@pids,
+             options => [-url => "amqp://guest:guest\@127.0.0.1:$port"] };
+}
+
+sub command {
+    my ($server, @options) = @_;
+
+    return ('taskset', '-c', Bench::client_core(), $client, @{ $server->{options} }, @options);
+}
+
+sub create_queues {
+    my ($server, @options) = @_;
+
+    return system(command($server, @options, '-create')) == 0 || die "$server->{name} created no queues\n";
+}
+
+# Returns the client's figures, and the µs of CPU per message as "server" and "total".
+
+sub run_client {
+    my ($server, @options) = @_;
+
+    my $pid = open2(my $out, my $in, command($server, @options));
+    my ($messages) = "@options" =~ /-messages (\d+)/;
+    my ($figures, @server, @client);
+
+    for (qw/before after/) {
+        $figures = decode_json(readline($out) // die "the client failed with $server->{name}\n");
+        push @server, cpu_seconds(@{ $server->{pids} });
+        push @client, cpu_seconds($pid);
+        syswrite $in, "\n";
+    }
+
+    waitpid $pid, 0;
+    die "the client failed with $server->{name}\n" if $?;
+
+    $figures->{server} = 1e6 * ($server[1] - $server[0]) / $messages;
+    $figures->{total} = $figures->{server} + 1e6 * ($client[1] - $client[0]) / $messages;
+
+    return $figures;
+}
+
+# Returns the runs of each server. They take turns, after a round of warm-up.
+
+sub alternate {
+    my ($workload, @servers) = @_;
+
+    my $name = $workload->{title} =~ s/\W+/-/gr;
+    my @options = map { [-name => "$name-", @{ $workload->{both} }, @{ $workload->{ $_->{protocol} } // [] }] } @servers;
+    my @runs;
+
+    create_queues($servers[$_], @{ $options[$_] }) for 0 .. $#servers;
+
+    for my $round (0 .. $ENV{BENCH_ROUNDS} || 5) {
+        for my $index ($round % 2 ? 0 .. $#servers : reverse 0 .. $#servers) {
+            my $run = run_client($servers[$index], @{ $options[$index] });
+
+            push @{ $runs[$index] }, $run if $round;
+        }
+    }
+
+    return @runs;
+}
+
+sub ratio_of {
+    my ($figure, @runs) = @_;
+
+    return Compare::paired_ratio(sub { $_[0]{$figure} }, @runs);
+}
+
+# Our median, RabbitMQ's, and the median of the rounds' ratios
+
+sub cells {
+    my ($figure, $format, @runs) = @_;
+
+    return (map { sprintf $format, Compare::median_of($figure, $_) } @runs), sprintf '%.2f', ratio_of($figure, @runs);
+}
+
+sub costs {
+    my @servers = (ngx_queues(MODULE => 'ngx_queues'), rabbitmq(),
+                   $ENV{BENCH_BASELINE_MODULE} ? ngx_queues(BENCH_BASELINE_MODULE => 'the baseline') : ());
+    my (@cpu, @latency);
+
+    for my $workload (grep { $_->{title} =~ ($ENV{BENCH_LOADS} || '.') } @WORKLOADS) {
+        my ($own, $peer, $baseline) = alternate($workload, @servers);
+
+        push @cpu, [$workload->{title}, map { cells($_, '%.0f', $own, $peer) } qw/server total/];
+        push @latency, [$workload->{title}, cells('p50', '%.2f', $own, $peer)] if $workload->{latency};
+
+        row($workload->{title}, rate => Compare::median_of('rate', $own),
+            values => [$baseline ? share(ratio_of('server', $own, $baseline), $servers[-1]{name}) : ()]);
+    }
+
+    Brokers::stop();
+
+    my @names = map { $_->{name} } @servers[0, 1];
+
+    summary_table('CPU per message in µs, from send to ack',
+                  ['Workload', @names, 'Ratio', (map { "$_ and client" } @names), 'Ratio'], @cpu);
+
+    return summary_table('Median latency in ms', ['Workload', @names, 'Ratio'], @latency);
+}
+
+# Each backlog gets new servers.
+
+sub memory {
+    my (@idle, @rows);
+
+    for my $backlog (['200,000 messages of 200 bytes', 200_000, 200], ['20,000 messages of 10 KB', 20_000, 10_000]) {
+        my ($title, $messages, $size) = @$backlog;
+        my @servers = (ngx_queues(MODULE => 'ngx_queues'), rabbitmq());
+        my $measure = sub { map { sprintf '%.0f', megabytes(@{ $_->{pids} }) } @servers };
+
+        create_queues($_) for @servers;
+        @idle = $measure->();
+
+        run_client($_, @{ $BATCHED{ $_->{protocol} } }, -consumers => 0, -messages => $messages, -size => $size)
+            for @servers;
+
+        # An AOF rewrite can still be running.
+        sleep 5;
+
+        push @rows, [$title, $measure->()];
+        Brokers::stop();
+    }
+
+    return summary_table('Memory in MB', ['Backlog', 'ngx_queues', 'RabbitMQ'], ['None', @idle], @rows);
+}
+
+sub lines {
+    return note('`rabbitmq` was skipped: `BENCH_RABBITMQ` is not the path of `rabbitmq-server`.')
+        if !-f ($ENV{BENCH_RABBITMQ} // '');
+
+    $client = go_build('t/bench/rabbitmq') . '/rabbitmq';
+
+    costs();
+    memory() if 'memory' =~ ($ENV{BENCH_LOADS} || '.');
+
+    return;
+}
+
+1;
