@@ -35,9 +35,12 @@ sub point_to {
 
 point_to($one);
 
+# On a busy machine, a handover can take longer than the default timeouts.
+
 my $s = NgxQueues::Server->new(redis => $one, queues => 0, workers => 2,
     http => 'queues_secret_file %%DIR%%/secret; queues_api_keys %%DIR%%/keys;'
-            . " queues_redis unix:$dir/redis.sock;");
+            . " queues_redis unix:$dir/redis.sock;"
+            . ' queues_redis_connect_timeout 10s; queues_redis_timeout 15s;');
 my $c = $s->client;
 my $q = NgxQueues::Queue->new($s, visibilityTimeoutSeconds => 2);
 my $waits = NgxQueues::Queue->new($s, name => 'waits');
@@ -153,7 +156,7 @@ for (1 .. 5) {
 
     # A call is retried only once, so it must not meet the next flush too.
 
-    sleep_idle(0.05);
+    ok($t->await_started(20), 'the requests that missed it have ended');
 }
 
 back($t, 'flushed');

@@ -116,6 +116,9 @@ is($parked->result->{json}{messages}[0]{body}, 'parked',
 
 # a wait whose end comes while Redis is away: 503
 
+# Redis postpones the AOF's writes while a sync is slow, and could lose the acks above.
+
+$redis->written;
 $h = $other->park_again(waitSeconds => 4, fresh => 1);
 $redis->kill;
 $c->wait_all([$h]);

@@ -160,6 +160,16 @@ sub run {
     return $until ? 0 : 1;
 }
 
+# Runs until the requests that are now in progress have ended.
+
+sub await_started {
+    my ($self, $seconds) = @_;
+
+    my @started = map { $_->{h} || () } @{ $self->{slots} };
+
+    return $self->run($seconds, sub { !grep { !$_->{done} } @started });
+}
+
 # what has come and may be acknowledged twice: a lost answer's message is back
 # after its visibility timeout
 
