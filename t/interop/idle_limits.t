@@ -8,11 +8,11 @@ use warnings;
 
 use IO::Socket::IP;
 use List::Util qw/max uniq/;
-use Socket qw/AF_INET SOCK_DGRAM/;
 use Test::More;
 use Time::HiRes qw/sleep time/;
 
 use NgxQueues::Api 'expect';
+use NgxQueues::Namespace 'enter_network_namespace';
 use NgxQueues::Process qw/children free_port slurp spawn spurt stop temp_dir/;
 use NgxQueues::Push;
 use NgxQueues::Toolchains qw/output_of python_env/;
@@ -26,30 +26,18 @@ my $SPREAD = 0.05;      # seconds before and after a limit
 
 # The downloads need the network, so they precede the namespace. Apache is only unpacked.
 
-my ($python, $in_namespace) = @ARGV;
-
-if (!$python) {
+my $in_namespace = enter_network_namespace(prepare => sub {
     my ($suite) = slurp('/etc/os-release') =~ /^VERSION_CODENAME=(\w+)/m;
     my $t64 = $suite eq 'bookworm' ? '' : 't64';
-    my @unshare = ('unshare', '--net', $< ? qw/--map-current-user --keep-caps/ : ());
 
-    $python = python_env('t/interop/idle_limits/python');
     -d $apache
         or system("$top/t/tools/unpack_debs", $apache, 'usr', $suite,
                   'apache2-bin', "libapr1$t64", "libaprutil1$t64") == 0
         or die "cannot download Apache\n";
 
-    if (system("@unshare true 2>/dev/null") == 0) {
-        exec @unshare, $^X, (map { "-I$_" } @INC), $0, $python, 1 or die "unshare: $!\n";
-    }
-}
-
-if ($in_namespace) {
-    my ($SIOCSIFFLAGS, $IFF_UP) = (0x8914, 1);
-
-    socket my $control, AF_INET, SOCK_DGRAM, 0 or die "socket: $!\n";
-    ioctl $control, $SIOCSIFFLAGS, my $request = pack 'a16 s x22', 'lo', $IFF_UP or die "loopback: $!\n";
-}
+    return python_env('t/interop/idle_limits/python');
+});
+my ($python) = @ARGV;
 
 my $p = NgxQueues::Push->new(main => 'worker_rlimit_nofile 8192;',
     http => q{log_format attempts '$host $status "$upstream_addr" $request_time $queues_error_message';},

@@ -11,23 +11,20 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Namespace 'enter_network_namespace';
 use NgxQueues::Process qw/slurp temp_dir/;
 use NgxQueues::Seed 'seed';
 use NgxQueues::Server;
 use NgxQueues::Toolchains qw/python_env output_of/;
 use NgxQueues::Wait;
 
+enter_network_namespace(prepare => sub { python_env('t/interop/schemathesis') })
+    or die "this test needs root or user namespaces\n";
+
 my ($python) = @ARGV;
-
-if (!$python) {
-    exec qw/unshare --net/, $< ? qw/--map-current-user --keep-caps/ : (),
-         $^X, (map { "-I$_" } @INC), $0, python_env('t/interop/schemathesis') or die "unshare: $!\n";
-}
-
 my @interfaces = slurp('/proc/net/dev') =~ /^ *(\S+):/mg;
 
 die "the network namespace must have only lo, but has: @interfaces\n" if "@interfaces" ne 'lo';
-system(qw/ip link set lo up/) == 0 or die "cannot start lo\n";
 
 my $top = $NgxQueues::Process::top;
 my $dir = temp_dir();

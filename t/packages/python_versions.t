@@ -7,28 +7,18 @@ use strict;
 use warnings;
 
 use List::Util 'min';
-use Socket qw/AF_INET SOCK_DGRAM/;
 use Test::More;
 
+use NgxQueues::Namespace 'enter_network_namespace';
 use NgxQueues::Packages qw/pypi_python @SCENARIO_FILES/;
 use NgxQueues::Process qw/reap slurp spawn temp_dir/;
 
 my ($OLDEST, $NEWEST) = qw/3.10 3.15/;
-my ($SIOCSIFFLAGS, $IFF_UP) = (0x8914, 1);
+
+enter_network_namespace(prepare => sub { map { $_ => pypi_python($_) } $OLDEST, $NEWEST })
+    or plan skip_all => 'needs root or user namespaces';
+
 my %python = @ARGV;
-
-# After the downloads, the test restarts in a network namespace that has only loopback.
-
-if (!%python) {
-    my @unshare = (qw/unshare --net/, $< ? qw/--map-current-user --keep-caps/ : ());
-
-    plan skip_all => 'needs root or user namespaces' if system "@unshare true 2>/dev/null";
-    exec @unshare, $^X, (map { "-I$_" } @INC), $0, map { $_ => pypi_python($_) } $OLDEST, $NEWEST
-        or die "unshare: $!\n";
-}
-
-socket my $control, AF_INET, SOCK_DGRAM, 0 or die "socket: $!\n";
-ioctl $control, $SIOCSIFFLAGS, my $request = pack 'a16 s x22', 'lo', $IFF_UP or die "loopback: $!\n";
 
 sub files { return map { "t/packages/$_.t" } @_ }
 

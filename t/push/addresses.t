@@ -7,34 +7,17 @@ use strict;
 use warnings;
 
 use IO::Socket::IP;
-use Socket qw/AF_INET SOCK_DGRAM SOL_SOCKET SO_ATTACH_FILTER inet_aton pack_sockaddr_in/;
+use Socket qw/SOL_SOCKET SO_ATTACH_FILTER inet_aton pack_sockaddr_in/;
 use Test::More;
 
+use NgxQueues::Namespace qw/enter_network_namespace set_interface/;
 use NgxQueues::Process 'slurp';
 use NgxQueues::StoppedPush;
 use NgxQueues::Wait;
 
-# It runs in a network namespace that has only loopback.
+enter_network_namespace() or plan skip_all => 'needs root or user namespaces';
 
-if (!@ARGV) {
-    my @unshare = ('unshare', '--net', $< ? qw/--map-current-user --keep-caps/ : ());
-
-    plan(skip_all => 'needs a network namespace') if system("@unshare true 2>/dev/null") != 0;
-    exec @unshare, $^X, (map { "-I$_" } @INC), $0, 'inside' or die "unshare: $!\n";
-}
-
-my ($SIOCSIFFLAGS, $SIOCSIFADDR, $IFF_UP) = (0x8914, 0x8916, 1);
-
-sub set_interface {
-    my ($name, $command, $value) = @_;
-
-    socket my $control, AF_INET, SOCK_DGRAM, 0 or die "socket: $!\n";
-
-    return ioctl($control, $command, my $request = pack 'a16 a24', $name, $value) || die "$name: $!\n";
-}
-
-set_interface('lo', $SIOCSIFFLAGS, pack 's', $IFF_UP);
-
+my ($SIOCSIFFLAGS, $SIOCSIFADDR) = (0x8914, 0x8916);
 my $p = NgxQueues::StoppedPush->new(push => 'queues_push_allow_address ::1 192.0.2.0/24 2001:db8::/32;');
 my $port = $p->endpoint->port;
 

@@ -10,10 +10,10 @@ use strict;
 use warnings;
 
 use Exporter 'import';
-use Socket qw/AF_INET SOCK_DGRAM/;
 use Test::More;
 
 use NgxQueues::Dns;
+use NgxQueues::Namespace 'enter_network_namespace';
 use NgxQueues::Process qw/spurt temp_dir/;
 
 our @EXPORT_OK = qw/system_dns configure_resolver at/;
@@ -23,19 +23,9 @@ my $dir;
 sub system_dns {
     my (%files) = @_;
 
-    if (!$ENV{SYSTEM_DNS_IN_NAMESPACE}++) {
-        my @unshare = (qw/unshare --mount --net/, $< ? qw/--map-current-user --keep-caps/ : ());
-
-        plan skip_all => 'needs root or user namespaces' if system "@unshare true 2>/dev/null";
-        exec @unshare, $^X, (map { "-I$_" } @INC), $0 or die "unshare: $!\n";
-    }
-
-    my ($SIOCSIFFLAGS, $IFF_UP) = (0x8914, 1);
+    enter_network_namespace(mount => 1) or plan skip_all => 'needs root or user namespaces';
 
     $dir = temp_dir();
-
-    socket my $control, AF_INET, SOCK_DGRAM, 0 or die "socket: $!\n";
-    ioctl $control, $SIOCSIFFLAGS, my $request = pack('a16 s x22', 'lo', $IFF_UP) or die "lo: $!\n";
 
     spurt("$dir/hosts", "127.0.0.1 localhost\n" . ($files{hosts} // ''));
     configure_resolver($files{'resolv.conf'} // "nameserver 127.0.0.1\n");
