@@ -69,17 +69,35 @@ local function is_isolated_failure(push, attempts)
 end
 
 
+-- ngx_queues_push_proxy.c has these errors.  An endpoint's own text never starts one.
+local function what_to_check(push)
+    local location = match(push.url, '^location:([^/]*)')
+
+    if match(push.message, "^The sender's proxy is unreachable") then
+        return 'Check that the proxy of "queues_push_proxy" in nginx.conf is running. '
+    end
+
+    if match(push.message, "^The sender's proxy")
+        or match(push.message, "^Connecting to the endpoint through the sender's proxy")
+    then
+        return 'Check the log, rules and connection limit of the proxy of '
+               .. '"queues_push_proxy" in nginx.conf. '
+    end
+
+    return location and format('Check the application behind "queues_push_target %s" '
+                               .. 'in nginx.conf. ', location)
+           or "Check the subscription's endpoint. "
+end
+
+
 local function delivery_advice(queue)
     local push = queue.push
-    local location = match(push.url, '^location:([^/]*)')
 
     if push.is_unserved or push.class == 'backlog' then
         return "Check nginx's error log and the diagnostics."
     end
 
-    return (location and format('Check the application behind "queues_push_target %s" '
-                                .. 'in nginx.conf. ', location)
-            or "Check the subscription's endpoint. ")
+    return what_to_check(push)
            .. ((queue.is_paused or push.is_paused)
                and 'nginx does not retry until you resume.'
                or queue.backlog > 0 and 'nginx keeps retrying.'

@@ -40,6 +40,7 @@ my %starts = (
     conf => ['queues_redis_replicas all 1s'],
     conf_seeds => ['queues_redis_mode'],
     conf_rate => ['queues_rate_limit'],
+    conf_push_proxy => ['queues_push_proxy 127.0.0.1:3128'],
     conf_metrics => ['queues_metrics'],
     api_sqs => ['queues_sqs_api o/p'],
     conf_project_limit => ['queues_project_limit o/p'],

@@ -41,7 +41,9 @@ ngx_queues_api_subscription_diagnose(ngx_queues_api_t *api,
     } else if (ngx_queues_store_target_name(&subscription->target.url, &name)) {
         ngx_str_set(&subscription->message, NGX_QUEUES_STORE_NO_LOCATION);
 
-    } else if (push->resolver == NULL && push->networks.nelts == 0) {
+    } else if (!ngx_queues_conf_push_resolves(push)
+               && push->networks.nelts == 0)
+    {
         ngx_str_set(&subscription->message, NGX_QUEUES_CONF_PUSH_NO_RESOLVER);
 
     } else {

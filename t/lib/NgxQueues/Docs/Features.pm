@@ -35,6 +35,7 @@ my @elsewhere = (
     (map { ["docs/requests/$_.md", 'sh', qr/./, 't/docs/run.t'] } qw/replies gates/),
     (map { ['docs/webhooks/customers.md', $_, qr/umbrella/, 't/docs/guides_customers_tls.t'] }
          qw/sh nginx/),
+    ['docs/webhooks/customers.md', 'squid', qr/./, 't/interop/proxies.t'],
     ['docs/webhooks/customers.md', 'sh', qr/./, 't/docs/guides_customers.t'],
     (map { ['docs/webhooks/replay.md', $_, qr/./, 't/enqueue/providers_client.t'] }
          qw/sh nginx/),
