@@ -276,6 +276,7 @@ my %value = (
     queues_push_allow_host => '.internal',
     queues_push_allow_port => '8443', queues_push_allow_http => 'public',
     queues_push_trusted_certificate => $tls->{ca},
+    queues_push_proxy => '127.0.0.1:3128',
     queues_push_max_deliveries => '16', queues_push_header_prefix => 'Acme',
     queues_redis_tls_name => 'redis.test', queues_worker_buffer_limit => '64m',
     queues_zone => 'other 1m', queues_rate_limit => 'queue=5/s',

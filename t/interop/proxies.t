@@ -205,7 +205,7 @@ for my $name (sort keys %PROXIES) {
         };
     }
 
-    $p->finish(allow => [qr/"queues_push_proxy" is unreachable/]);
+    $p->finish;
     stop_proxy($pid);
 }
 

@@ -206,6 +206,6 @@ subtest 'an unreachable proxy' => sub {
 };
 
 unlike($p->server->error_log, qr/sesame|YWxpY2U|Secret/, "the log has neither the credentials nor the proxy's text");
-$p->finish(allow => [qr/"queues_push_proxy" is unreachable/]);
+$p->finish;
 
 done_testing;

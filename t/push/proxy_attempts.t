@@ -81,7 +81,7 @@ for my $outage (sort keys %outages) {
         like($cli->ok(qw/queues get/, $patient[0]->queue->name)->{out}, qr/The sender's proxy.*"queues_push_proxy"/s,
              'also in queuectl');
 
-        wait_for { $p->advance(1); $expiring[1]->{dead}->counts eq '3 0 0' } 30;
+        wait_for { $expiring[1]->queue->post('/messages/run-now', {}); $expiring[1]->{dead}->counts eq '3 0 0' } 30;
         $p->advance(61);
         await_failure($pausing);
         is($pausing->status->{pausedBy}, $is_unreachable ? undef : 'pauseAfterSeconds', 'pauseAfterSeconds');
@@ -146,7 +146,7 @@ subtest 'a reload while the proxy has not responded' => sub {
 };
 
 is(scalar(() = $p->dns->queries('hooks.example.com')), 0, 'nginx has resolved no name');
-$p->finish(allow => [qr/"queues_push_proxy" is unreachable/]);
+$p->finish;
 
 subtest 'Pub/Sub' => sub {
     my $pubsub = NgxQueues::PubsubPush->new(push => $directive);

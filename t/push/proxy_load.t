@@ -84,7 +84,7 @@ subtest '1,000 subscriptions wait for a proxy that drops packets' => sub {
     is($waiting[-1]->last_error, 'timeout', 'they time out');
     cmp_ok($rounds, '>=', 20, 'a location target delivers meanwhile');
     $proxy->down;
-    $p->finish(allow => [qr/"queues_push_proxy" is unreachable/]);
+    $p->finish;
 };
 
 done_testing;
