@@ -12,6 +12,7 @@ use Test::More;
 use NgxQueues::Docs 'block';
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Root;
+use NgxQueues::Version 'current_version';
 use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
@@ -19,7 +20,7 @@ my $dir = temp_dir();
 my $module = 'libnginx-mod-http-queues';
 my $link = '/etc/nginx/modules-enabled/50-mod-http-queues.conf';
 
-my ($version) = slurp("$top/src/base/ngx_queues_base_version.h") =~ /"(.+)"/;
+my $version = current_version();
 my @packages = grep { !/-dbgsym_/ } glob "$top/build/deb/*.deb";
 
 is(join(' ', map { basename($_) =~ s/_[^_]*$//r } @packages),

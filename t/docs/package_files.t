@@ -10,10 +10,11 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Docs qw/pages blocks/;
-use NgxQueues::Process qw/slurp spurt temp_dir/;
+use NgxQueues::Process qw/spurt temp_dir/;
+use NgxQueues::Version 'current_version';
 
 my $dir = temp_dir();
-my ($current) = slurp("$NgxQueues::Process::top/src/base/ngx_queues_base_version.h") =~ /"(.+)"/;
+my $current = current_version();
 my $count = 0;
 
 for my $version ('0.9.0', $current) {

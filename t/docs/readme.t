@@ -17,6 +17,7 @@ use NgxQueues::Docs::OwnNginx 'check_own_nginx';
 use NgxQueues::Endpoint;
 use NgxQueues::Process qw/free_port reap slurp spawn spurt temp_dir/;
 use NgxQueues::Server;
+use NgxQueues::Version 'current_version';
 use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
@@ -144,7 +145,7 @@ END
     }, 'pid logs/nginx.pid;' . ($module ? "load_module $module;" : ''));
 };
 
-my ($version) = slurp("$top/src/base/ngx_queues_base_version.h") =~ /"(.+)"/;
+my $version = current_version();
 
 like(slurp("$top/README.md"), qr/This is version \Q$version\E\./, 'the version is current');
 

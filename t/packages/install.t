@@ -11,11 +11,12 @@ use Test::More;
 use NgxQueues::Packages 'script_ok';
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Server;
+use NgxQueues::Version 'current_version';
 
 my $top = $NgxQueues::Process::top;
 my $server = NgxQueues::Server->new;
 my $dir = temp_dir();
-my ($version) = slurp("$top/src/base/ngx_queues_base_version.h") =~ /"(\d+\.\d+\.\d+)"/;
+my $version = current_version();
 
 local @ENV{qw/QUEUES_URL QUEUES_KEY QUEUES_PROJECT/} = ($server->url, $server->key, 'o/p');
 
