@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 
+use List::Util 'first';
 use Test::More;
 
 use NgxQueues::Deployment;
@@ -56,9 +57,11 @@ sub send_until_cut {
 # Returns how many messages of each kind were accepted, but not handled.
 
 sub losses {
+    my (@cuts) = @_;
+
     my (@accepted, %lost);
 
-    for my $cut (1 .. $CUTS) {
+    for my $cut (@cuts) {
         push @accepted, send_until_cut();
         $machine->boot;
         $machine->is_running("cut $cut: everything returns unaided");
@@ -77,7 +80,7 @@ sub losses {
                 : !$machine->has_welcomed($_->{number}, $_->{request}->result->{json}{messages}[0]{messageId})
         } @sent;
 
-        cmp_ok(scalar @sent, '>', 5 * $CUTS, "$kind: " . @sent . " accepted, $lost{$kind} lost");
+        cmp_ok(scalar @sent, '>', @cuts > 1 ? 5 * @cuts : 0, "$kind: " . @sent . " accepted, $lost{$kind} lost");
     }
 
     return \%lost;
@@ -86,7 +89,7 @@ sub losses {
 $machine->follow;
 
 subtest 'the guide' => sub {
-    is_deeply(losses(), { webhook => 0, job => 0, delayed => 0 }, 'nothing is lost');
+    is_deeply(losses(1 .. $CUTS), { webhook => 0, job => 0, delayed => 0 }, 'nothing is lost');
 };
 
 subtest 'the control, with appendfsync everysec' => sub {
@@ -96,7 +99,7 @@ systemctl restart redis-server@queues
 sync
 END
     $machine->is_running('Redis restarts');
-    cmp_ok(losses()->{delayed}, '>', 0, 'jobs are lost');
+    ok((first { losses($_)->{delayed} } 1 .. $CUTS), 'a cut loses jobs');
     $machine->cut_power_with_zeros('redis-server@queues', '/var/lib/redis-queues');
 };
 

@@ -14,7 +14,8 @@ use strict;
 use warnings;
 
 use Exporter 'import';
-use File::Basename 'dirname';
+use Fcntl 'LOCK_EX';
+use File::Basename qw/basename dirname/;
 use File::Path qw/make_path remove_tree/;
 
 use NgxQueues::Process qw/spawn reap slurp temp_dir/;
@@ -31,8 +32,14 @@ my $top = $NgxQueues::Process::top;
 sub maven_build {
     my $dir = copy_project(@_);
 
+    # All builds share Maven's local repository.
+
+    open my $lock, '>', "$top/build/interop/maven.lock" or die "maven.lock: $!\n";
+    flock $lock, LOCK_EX or die "maven.lock: $!\n";
+
     run_in($dir, qw/mvn --batch-mode compile dependency:build-classpath/,
            '-Dmdep.outputFile=classpath');
+    close $lock;
 
     return "$dir/target/classes:" . slurp("$dir/classpath");
 }
@@ -75,7 +82,9 @@ sub output_of {
 sub copy_project {
     my ($folder, %additions) = @_;
 
-    my $dir = "$top/build/interop/" . $folder =~ s{^t/interop/}{}r;
+    # Two test files can build the same folder at the same time.
+
+    my $dir = "$top/build/interop/" . basename($0, '.t') . '/' . $folder =~ s{^t/interop/}{}r;
 
     remove_tree($dir);
 
