@@ -188,7 +188,16 @@ subtest 'a reused tunnel is on probation, whatever the size of the body' => sub 
 subtest 'an unreachable proxy' => sub {
     my $address = $proxy->address;
 
+    my $first_fails = customer('192.0.2.42 2001:db8::42');
+
+    $p->endpoint->accepting({ do => 'stall' });
+    $first_fails->send('x');
+    wait_for { grep { !$_->{closed} && !$_->{requests} } ($p->endpoint->connections)[-1] };
+
     $proxy->down;
+    like(wait_for(sub { error_of($first_fails) }), qr/^tls: /, 'does not hide the failure of an earlier tunnel');
+    $first_fails->delete;
+
     is(failure_of(customer('192.0.2.40 192.0.2.41')), "connection: The sender's proxy is unreachable.", "attempt $_")
         for 1, 2;
     is(scalar(() = $p->server->error_log =~ /\[error\].*unreachable at \Q$address\E \(\d+: Connection refused/g), 1,

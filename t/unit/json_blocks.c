@@ -12,9 +12,6 @@
 
 #define UNIT_MAX  4096
 
-#define unit_append(s, text, n)                                               \
-    (s)->len = ngx_cpymem((s)->data + (s)->len, text, n) - (s)->data
-
 
 typedef struct {
     ngx_str_t    raw;
@@ -36,6 +33,14 @@ static const char  *unit_invalid[] = {
     "\\a", "\\N", "\\u12g4", "\\\n", "\\\xc3\xa4", "\\\\\\x", "\n", "\x01",
     "\x1f", "\x80", "\xff", "\xc3("
 };
+
+
+static void
+unit_append(ngx_str_t *s, const void *text, size_t len)
+{
+    ngx_memcpy(s->data + s->len, text, len);
+    s->len += len;
+}
 
 
 static void

@@ -7,7 +7,7 @@ package NgxQueues::Proxy;
 #     $proxy->on('192.0.2.1', { respond => ["HTTP/1.1 403 Forbidden\r\n\r\n"] }, {});
 #     my @requests = $proxy->requests;      # { head, host, is_open }
 #
-# With the option slots, it accepts only so many connections at a time.
+# Options: host and port (where it listens), slots (connections that it accepts at a time).
 #
 # on(HOST, BEHAVIOR...) applies to the next requests for that host, or with '*' for any
 # other. The last behavior stays. Without "respond", the response is a 200.
@@ -30,13 +30,13 @@ use NgxQueues::Process 'free_port';
 sub new {
     my ($class, %options) = @_;
 
-    my $port = free_port();
+    my %settings = (host => '127.0.0.1', port => $options{port} // free_port(), %options);
 
-    return bless { port => $port, helper => NgxQueues::Helper->start($class, { %options, port => $port }) }, $class;
+    return bless { %settings, helper => NgxQueues::Helper->start($class, \%settings) }, $class;
 }
 
 sub port { my ($self) = @_; return $self->{port} }
-sub address { my ($self) = @_; return "127.0.0.1:$self->{port}" }
+sub address { my ($self) = @_; return "$self->{host}:$self->{port}" }
 
 sub on { my ($self, @arguments) = @_; return $self->{helper}->call(on => @arguments) }
 sub release { my ($self) = @_; return $self->{helper}->call('release') }
@@ -100,7 +100,8 @@ sub run {
 
 sub start_listening {
     undef $listener;
-    $listener = IO::Socket::INET->new(LocalAddr => "127.0.0.1:$options->{port}", Listen => 4096, ReuseAddr => 1)
+    $listener = IO::Socket::INET->new(LocalAddr => "$options->{host}:$options->{port}",
+                                      Listen => 4096, ReuseAddr => 1)
         or die "listen: $!\n";
 
     return 1;

@@ -1,0 +1,47 @@
+#!/usr/bin/perl
+
+# A proxy whose name has several addresses
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::Dns::System 'system_dns';
+use NgxQueues::Proxy;
+use NgxQueues::Push;
+
+my $system = system_dns(hosts => "127.0.0.2 proxy.test\n127.0.0.3 proxy.test\n");
+my @proxies = map { NgxQueues::Proxy->new(host => "127.0.0.$_", port => 3128) } 2, 3;
+my $p = NgxQueues::Push->new(push => 'queues_push_proxy proxy.test:3128 address_check=proxy;');
+my $s = $p->subscribe(format => 'raw');
+
+$s->on({ headers => [Connection => 'close'] });
+
+# Returns the attempt that has delivered the event.
+
+sub deliver {
+    $s->send('x');
+    $s->done;
+
+    return ($s->requests)[-1]{headers}{'ezgh-receive-count'};
+}
+
+deliver();
+
+my ($used, $spare) = $proxies[0]->requests ? @proxies : reverse @proxies;
+
+$used->on('*', { respond => ["HTTP/1.1 503 Unavailable\r\n\r\n"] }, {});
+is(deliver(), 2, 'a refusal fails the attempt');
+is(scalar $spare->requests, 0, 'and the worker stays with its address');
+
+$used->down;
+is(deliver(), 1, 'if it cannot connect, the same attempt uses the next address');
+
+$used->up;
+deliver();
+is(scalar $spare->requests, 2, 'and so do later ones');
+
+$p->finish;
+
+done_testing;
