@@ -10,8 +10,11 @@ use Test::More;
 use NgxQueues::Dns::System 'system_dns';
 use NgxQueues::Proxy;
 use NgxQueues::Push;
+use NgxQueues::StoppedPush;
+use NgxQueues::Wait;
 
-my $system = system_dns(hosts => "127.0.0.2 proxy.test\n127.0.0.3 proxy.test\n");
+my $system = system_dns(hosts => "127.0.0.2 proxy.test\n127.0.0.3 proxy.test\n"
+                                 . join '', map { "127.0.1.$_ dropping.test\n" } 1 .. 4);
 my @proxies = map { NgxQueues::Proxy->new(host => "127.0.0.$_", port => 3128) } 2, 3;
 my $p = NgxQueues::Push->new(push => 'queues_push_proxy proxy.test:3128 address_check=proxy;');
 my $s = $p->subscribe(format => 'raw');
@@ -43,5 +46,22 @@ deliver();
 is(scalar $spare->requests, 2, 'and so do later ones');
 
 $p->finish;
+
+subtest 'all addresses drop packets until the deadline' => sub {
+    my @dropping = map { NgxQueues::Proxy->new(host => "127.0.1.$_", port => 3128) } 1 .. 4;
+
+    plan skip_all => 'the kernel permits no socket filter' if grep { !$_->drop } @dropping;
+
+    my $stopped = NgxQueues::StoppedPush->new(push => 'queues_push_proxy dropping.test:3128 address_check=proxy;');
+    my $waiting = $stopped->subscribe(timeoutSeconds => 1);
+
+    $waiting->send('x');
+    wait_for { $waiting->counts eq '0 1 0' };
+    wait_for { $stopped->elapse(0.6); $waiting->last_error } 60;
+
+    like($waiting->status->{lastError}{message}, qr/sender's proxy/, 'the error names the proxy');
+    unlike($stopped->server->error_log, qr/too busy/, 'and the log does not blame the worker');
+    $stopped->finish;
+};
 
 done_testing;

@@ -56,7 +56,7 @@ subtest "another node's backlog fills the proxy" => sub {
     $busy->wait(8);
 
     gets_all_events($p, 'a tenant with one attempt gets all its events');
-    cmp_ok(scalar $busy->requests, '<', 1000, 'long before the backlog ends');
+    cmp_ok(scalar $busy->requests, '<', 500, 'long before the backlog ends');
     $_->finish for $p, $other;
 };
 

@@ -141,9 +141,9 @@ ngx_queues_push_settle_done(void *data, ngx_queues_store_result_t *result)
         && ((ngx_queues_store_claimed_t *) claims->elts)->paused)
     {
         ngx_log_error(NGX_LOG_WARN, ngx_cycle->log, 0,
-                      "pausing subscription \"%V\" of \"%V\": its endpoint "
-                      "has failed for \"pauseAfterSeconds\"; fix the endpoint, "
-                      "then resume the subscription",
+                      "pausing subscription \"%V\" of \"%V\": its deliveries "
+                      "have failed for \"pauseAfterSeconds\"; fix the cause of "
+                      "its last error, then resume the subscription",
                       &d->config->name, &d->config->queue);
     }
 
