@@ -24,7 +24,7 @@ use Usage qw/cpu_seconds megabytes/;
 
 my %BATCHED = (http => [-batch => 10], amqp => [-senders => 1, -window => 160, -consumers => 1, -batch => 50]);
 my @SMALL = (-messages => $Compare::MESSAGES);
-my @LARGE = (-messages => $Compare::MESSAGES / 4, -size => 10_000);
+my @LARGE = (-messages => $Compare::MESSAGES / 2, -size => 10_000);
 
 # The 1,000 queues come last, because they stay.
 
