@@ -77,6 +77,11 @@ local function what_to_check(push)
         return 'Check that the proxy of "queues_push_proxy" in nginx.conf is running. '
     end
 
+    if match(push.message, "^The sender's proxy .*%(status 5") then
+        return 'The endpoint may be down, or the proxy full. Check the log of the proxy of '
+               .. '"queues_push_proxy" in nginx.conf. '
+    end
+
     if match(push.message, "^The sender's proxy")
         or match(push.message, "^Connecting to the endpoint through the sender's proxy")
     then

@@ -76,7 +76,8 @@ for my $outage (sort keys %outages) {
         ok($plain->status->{failingSince}, 'and starts a series of failures');
 
         await_failure($_) for @patient, $pausing, $expiring[0];
-        like(advice($patient[0]), $is_unreachable ? qr/^Check that the proxy .* is running/ : qr/^Check the log.*proxy/,
+        like(advice($patient[0]), $is_unreachable ? qr/^Check that the proxy .* is running/
+                                                  : qr/^The endpoint may be down, or the proxy full/,
              'the advice names the proxy');
         like($cli->ok(qw/queues get/, $patient[0]->queue->name)->{out}, qr/The sender's proxy.*"queues_push_proxy"/s,
              'also in queuectl');
@@ -112,6 +113,7 @@ subtest "the proxy's status is not the attempt's" => sub {
 
         await_failure($s);
         is($s->last_error, 'connection', "$status: the error has no status");
+        like(advice($s), qr/^Check the log, rules and connection limit of the proxy/, "$status: the advice");
         $proxy->on('*', {});
         ok(wait_for(sub { $s->requests == 3 }, 30), "$status: all arrive, without a pause or a day's delay");
     }

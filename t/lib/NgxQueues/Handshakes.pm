@@ -70,7 +70,7 @@ sub arrivals {
 }
 
 # Returns a subscription with this many attempts, which wait for DNS. Options:
-# host, port, path, timeout. It has had a response, or it would start only two.
+# host, address, port, path, timeout. It has had a response, or it would start only two.
 
 sub backlog {
     my ($self, $count, %options) = @_;
@@ -83,7 +83,7 @@ sub backlog {
     $s->send('first');
     $s->done or die "no first delivery\n";
 
-    $self->dns->set($host => { A => ['127.0.0.1'], hold => 1 });
+    $self->dns->set($host => { A => [$options{address} // '127.0.0.1'], hold => 1 });
     $s->update(target => { url => "https://$host:$port" . ($options{path} // $s->path),
                            timeoutSeconds => $options{timeout} // 60 });
     $s->send(map { "m$_" } 1 .. $count);
