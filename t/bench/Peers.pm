@@ -162,9 +162,9 @@ sub synced {
 sub latency {
     my @brokers = brokers();
     my %options = (messages => $Compare::MESSAGES / 2);
-    my $full = Compare::alternate(\@brokers, %options, rounds => 1);
+    my $full = Compare::alternate(\@brokers, %options, rounds => 2 * rounds);
     my %rates = map {
-        $_ => 0 + sprintf '%.1e', min(map { $_->[0]{rate} } @{ $full->{$_} }) / 2
+        $_ => 0 + sprintf '%.1e', min(map { Compare::median_of('rate', $_) } @{ $full->{$_} }) / 2
     } keys %$full;
     my $runs = Compare::alternate(\@brokers, %options, rates => \%rates,
                                   warm_up => 100);
