@@ -18,7 +18,8 @@ my $EARLY = 5;      # at most so many leave the wait list before the worker is b
 my $proxy = NgxQueues::Proxy->new;
 my $timers = NgxQueues::Clock->new(monotonic => 1);
 my $p = NgxQueues::Handshakes->new(timers => $timers,
-    push => 'queues_push_proxy ' . $proxy->address . '; queues_push_allow_address 192.0.2.0/24;');
+    push => 'queues_push_proxy ' . $proxy->address . '; queues_push_allow_address 192.0.2.0/24;'
+            . 'queues_redis_timeout 60s;');     # the clock jumps while Redis has open commands
 my $hosts = 0;
 
 # Returns a subscription whose attempts have spent these seconds in the list, and then at the proxy.
