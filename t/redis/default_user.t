@@ -22,7 +22,7 @@ my $UNKNOWN = 'unknown: default_user';
 sub result {
     my ($server) = @_;
 
-    return join '; ', map { "$_->{level}: " . $_->{message} =~ s/: .*//r } findings($server, 'default_user|not_checked');
+    return join '; ', map { "$_->{level}: " . $_->{message} =~ s/( \(\w+\))?: .*//r } findings($server, 'default_user|not_checked');
 }
 
 sub doctor { return NgxQueues::Cli->new(server => $_[0])->run('doctor') }
@@ -60,6 +60,7 @@ subtest 'before a restart' => sub {
     isnt($doctor->{status}, 0, 'and fails');
 
     for (['on nopass +ping', $WARNS], ['on nopass ~cache:* +@all', $WARNS], ['off %R~* +@all', $WARNS],
+         ['off ~* +@write', $WARNS],
          (map { ["on nopass ~* +\@all -\@$_", $WARNS] } qw/write stream hash sortedset set string keyspace slow fast/),
          ['on nopass ~ngxq:* +@all', ''],
          ['on nopass ~* +@all -@dangerous -@scripting -@admin', ''], ['off ~* &* +@all', ''])
@@ -68,6 +69,16 @@ subtest 'before a restart' => sub {
         is(result($server), $_->[1], "user default $_->[0]");
     }
 
+    # nginx's user can make no other writes. Redis stores PEXPIRE as PEXPIREAT, and adds DEL and SELECT.
+
+    my %is_write = map { $_ => 1 } @{ $redis->command(qw/ACL CAT write/) };
+
+    for my $command (qw/del select/, map { s/^pexpire$/pexpireat/r } grep { $is_write{$_} } documented_acl() =~ /\+(\w+)\s/g) {
+        set_default($redis, "off ~* &* +\@all -$command");
+        like(join('', map { $_->{message} } findings($server, 'default_user')), qr/keys \(\U$command\E\)/, "only $command is denied");
+    }
+
+    set_default($redis, 'off ~* &* +@all');
     is_deeply($redis->command(qw/ACL LOG/), [], 'the ACL denied nothing');
 
     my $client = $redis->client;

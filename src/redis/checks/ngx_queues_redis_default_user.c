@@ -17,22 +17,51 @@
     ngx_queues_check_bit(NGX_QUEUES_CHECK_DEFAULT_USER)
 
 
+typedef struct {
+    ngx_str_t   name;
+    ngx_uint_t  nargs;      /* the least that a dry run accepts, up to 4 */
+} ngx_queues_redis_stored_command_t;
+
+
 static void ngx_queues_redis_default_user_loading_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_default_user_dry_run(ngx_queues_redis_link_t *l,
-    ngx_uint_t write);
+    ngx_uint_t n);
 static void ngx_queues_redis_default_user_dry_run_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_default_user_without_dry_run(
     ngx_queues_redis_link_t *l);
 
 
-/* one of each ACL category that a rule such as -@hash can deny */
+/*
+ * What Redis stores in the transactions of the functions.  It turns PEXPIRE
+ * into PEXPIREAT, and adds DEL for an expired key, and SELECT.
+ */
 
-static const ngx_str_t  ngx_queues_redis_default_user_writes[] = {
-    ngx_string("XDEL"), ngx_string("HDEL"), ngx_string("ZREM"),
-    ngx_string("SREM"), ngx_string("SET"), ngx_string("UNLINK"),
-    ngx_null_string
+static const ngx_queues_redis_stored_command_t
+    ngx_queues_redis_stored_commands[] =
+{
+    { ngx_string("XDEL"), 2 },
+    { ngx_string("XADD"), 4 },
+    { ngx_string("XTRIM"), 3 },
+    { ngx_string("HDEL"), 2 },
+    { ngx_string("HSET"), 3 },
+    { ngx_string("HSETNX"), 3 },
+    { ngx_string("HINCRBY"), 3 },
+    { ngx_string("ZADD"), 3 },
+    { ngx_string("ZREM"), 2 },
+    { ngx_string("ZREMRANGEBYLEX"), 3 },
+    { ngx_string("ZREMRANGEBYRANK"), 3 },
+    { ngx_string("ZREMRANGEBYSCORE"), 3 },
+    { ngx_string("SADD"), 2 },
+    { ngx_string("SREM"), 2 },
+    { ngx_string("SET"), 2 },
+    { ngx_string("COPY"), 2 },
+    { ngx_string("PEXPIREAT"), 2 },
+    { ngx_string("UNLINK"), 1 },
+    { ngx_string("DEL"), 1 },
+    { ngx_string("SELECT"), 1 },
+    { ngx_null_string, 0 }
 };
 
 
@@ -136,17 +165,32 @@ ngx_queues_redis_default_user_loading_done(void *data,
 
 static void
 ngx_queues_redis_default_user_dry_run(ngx_queues_redis_link_t *l,
-    ngx_uint_t write)
+    ngx_uint_t n)
 {
+    u_char                                    database[NGX_INT_T_LEN];
+    const ngx_queues_redis_stored_command_t  *command;
+
     ngx_str_t  args[] = {
         ngx_string("ACL"), ngx_string("DRYRUN"), ngx_string("default"),
-        ngx_queues_redis_default_user_writes[write],
+        ngx_null_string,
+        ngx_string("ngxq:projects"), ngx_string("ngxq:projects"),
         ngx_string("ngxq:projects"), ngx_string("ngxq:projects")
     };
 
-    l->shard->inspect->default_user.next_write = write + 1;
+    command = &ngx_queues_redis_stored_commands[n];
+    args[3] = command->name;
 
-    if (ngx_queues_redis_link_query(l, args, sizeof(args) / sizeof(ngx_str_t),
+    /* Valkey can allow SELECT per database */
+
+    if (ngx_queues_text_is(&command->name, "SELECT")) {
+        args[4].data = database;
+        args[4].len = ngx_sprintf(database, "%ui", l->conf->database)
+                      - database;
+    }
+
+    l->shard->inspect->default_user.command = n;
+
+    if (ngx_queues_redis_link_query(l, args, 4 + command->nargs,
                                     ngx_queues_redis_default_user_dry_run_done)
         != NGX_OK)
     {
@@ -161,7 +205,7 @@ ngx_queues_redis_default_user_dry_run_done(void *data,
 {
     ngx_queues_redis_link_t *l = data;
 
-    ngx_uint_t  allowed, next;
+    ngx_uint_t  allowed, n;
 
     if (reply == NULL) {
         return;
@@ -177,16 +221,17 @@ ngx_queues_redis_default_user_dry_run_done(void *data,
     }
 
     allowed = ngx_queues_text_is(&reply->str, "OK");
-    next = l->shard->inspect->default_user.next_write;
+    n = l->shard->inspect->default_user.command;
 
-    if (allowed && ngx_queues_redis_default_user_writes[next].len) {
-        ngx_queues_redis_default_user_dry_run(l, next);
+    if (allowed && ngx_queues_redis_stored_commands[n + 1].name.len) {
+        ngx_queues_redis_default_user_dry_run(l, n + 1);
         return;
     }
 
     ngx_queues_redis_finding_set(l->shard, NGX_QUEUES_CHECK_DEFAULT_USER,
                                  !allowed,
-                                 "\"default\" may not write ngxq:* keys");
+                                 "\"default\" may not write ngxq:* keys (%V)",
+                                 &ngx_queues_redis_stored_commands[n].name);
     ngx_queues_redis_probe_writes(l);
 }
 
