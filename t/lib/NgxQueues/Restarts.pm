@@ -53,7 +53,7 @@ sub skips_denied_writes {
     my %version = $redis->command(qw/INFO server/) =~ /^(redis|valkey)_version:(\S+)/mg;
 
     return $version{valkey} ? version->parse($version{valkey}) < version->parse('9.1.2')
-                            : version->parse($version{redis}) < version->parse('8.8.0');
+                            : version->parse($version{redis}) < version->parse('8.6.0');
 }
 
 # If Redis has users, nginx logs in as "queues".
