@@ -155,6 +155,20 @@ subtest 'addresses share that time' => sub {
     ok($s->done, 'the second delivers');
 };
 
+subtest 'many addresses leave a slow proxy enough time' => sub {
+    my @addresses = map { "192.0.2.$_" } 101 .. 108;
+    my $s = customer("@addresses");
+    my $tunnels = sub { scalar map { $proxy->requests($_) } @addresses };
+
+    $proxy->on($_, { hold => 1 }) for @addresses;
+    $s->send('x');
+    wait_for { $tunnels->() };
+    $p->elapse(2.6);
+    $proxy->release;
+    ok($s->done, 'the endpoint gets the message');
+    is($tunnels->(), 1, 'at its first address');
+};
+
 subtest 'a tunnel is reused only briefly' => sub {
     my $s = customer('192.0.2.30');
     my $tunnels = sub { scalar $proxy->requests('192.0.2.30') };
