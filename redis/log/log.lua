@@ -477,17 +477,19 @@ function Log.many(command, key, list, n)
         return {}
     end
 
-    local all = {}
+    local all, count = {}, nil
 
     for a = 1, n, 1000 do
         local some = call(command, key, unpack(list, a, min(a + 999, n)))
 
         if type(some) == 'table' then
             Lib.extend(all, some)
+        else
+            count = (count or 0) + some
         end
     end
 
-    return all
+    return count or all
 end
 
 

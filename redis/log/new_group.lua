@@ -7,19 +7,16 @@ local Log, LogQueue = require('log.log'), require('log.queue')
 local Recover = require('log.recover')
 local call, format = redis.call, string.format
 
-local CURSOR_BYTES = 80     -- what a group keeps for each partition
-
 -- Of the project's memory limit.  Sends alone can take it to 1.2, and a
 -- restarted consumer with a new group must be able to read that backlog.
 local NEW_GROUP_SHARE = 1.25
 
 
--- Charges the project for a new group's cursors, or returns PROJECTLIMIT.
--- Without its first group, a log could not be consumed at all.
+-- Returns PROJECTLIMIT if the project has no room for another group.  Its
+-- cursors are charged only when pops create them, since it may never read most
+-- partitions.  Without its first group, a log could not be consumed at all.
 local function admit_group(log, is_first)
-    local root = log.p.root
-
-    if not is_first and Quota.exceeds_share(root, 0, NEW_GROUP_SHARE) then
+    if not is_first and Quota.exceeds_share(log.p.root, 0, NEW_GROUP_SHARE) then
         return Report.err('PROJECTLIMIT', format('The project uses over %g times '
             .. 'its memory limit of %.0f bytes (queues_project_limit), so it '
             .. 'cannot get another consumer group. Delete unused groups, or ask '
@@ -27,8 +24,6 @@ local function admit_group(log, is_first)
             NEW_GROUP_SHARE, Context.limit.memory,
             (string.gsub(log.p.name, '%c', '?'))))
     end
-
-    Quota.charge(root, log.lanes * CURSOR_BYTES)
 end
 
 

@@ -16,7 +16,7 @@ local Convert, LogDue = require('log.convert'), require('log.due')
 local Gap, Lane = require('log.gap'), require('log.lane')
 local Lease, Log = require('log.lease'), require('log.log')
 local LogClock = require('log.clock')
-local LogRepair = require('log.repair')
+local LogRepair, Quota = require('log.repair'), require('lib.quota')
 local RepairGroup, Start = require('log.repair_group'), require('log.start')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
 local find, table_remove, floor = string.find, table.remove, math.floor
@@ -28,6 +28,7 @@ local LUMP = 16             -- or so many at once, where enough are ready
 local KNOWN = 1000          -- groups of which is kept how many are due
 local TRIES = 32            -- lanes that may yield nothing, besides those
 local ROUND = 4             -- lanes looked at together, at first
+local CURSOR_BYTES = 80     -- what a group keeps for each partition
 
 -- key of a group's ready lanes → how many of those noted are due to it, from
 -- call to call
@@ -296,7 +297,12 @@ end
 
 
 local function write(t, g, w)
-    Log.many('HSET', g.cursors, w.cursors, #w.cursors)
+    local new_cursors = Log.many('HSET', g.cursors, w.cursors, #w.cursors)
+
+    if Context.limit and w.cursors[1] and new_cursors > 0 then
+        Quota.charge(t.p.root, new_cursors * CURSOR_BYTES)
+    end
+
     Log.many('ZADD', g.ready, w.due, #w.due)
     Log.many('ZREM', g.ready, w.gone, #w.gone)
 

@@ -45,6 +45,27 @@ for my $log (@labeled) {
 $setup->push('unread', 1);
 $setup->push('orders', map { +{ partition => "p$_", payload => $_ } } 1 .. $PARTITIONS);
 
+subtest 'a group is charged for the partitions that it reads' => sub {
+    my $charge_of = sub {
+        my ($group, %query) = @_;
+
+        my $before = $redis->call(HGET => "$ROOT:u", 'added') // 0;
+
+        pop_as($group, 'wide', %query);
+
+        return ($redis->call(HGET => "$ROOT:u", 'added') // 0) - $before;
+    };
+
+    $setup->push('wide', map { +{ partition => "p$_", payload => $_ } } 1 .. 20);
+
+    is($charge_of->('late', subscriptionMode => 'new'), 0, 'for none if it wants only new messages');
+    is($charge_of->('pinned', partition => 'p1'), 100, 'for the one that it names');
+    is($charge_of->('pinned', partition => 'p1'), 0, 'only once');
+    is($charge_of->('slow', batch => 10, partitions => 10), 1000, 'for the ten of its first pop');
+
+    $queen->delete("consumer-groups/$_") for qw/late pinned slow/;
+};
+
 my ($groups, $response) = (0);
 
 while ($groups++ < 80) {
