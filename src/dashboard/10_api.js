@@ -60,9 +60,7 @@ async function call(method, path, body, { as = session, headers = {}, api = QUEU
   if (text !== undefined) given["Content-Type"] = "application/json"
 
   const root = api.root(as)
-  const scope = await identify(api, root)
-  requireOrganization(api, scope, as.organization)
-  if (api === QUEEN) setLogsProject(scope)
+  setScope(api, await identify(api, root))
   const { response, answer } = await exchange(root + path, { method, headers: given, body: text })
 
   let parsed = null

@@ -68,16 +68,3 @@ function identify(api, root) {
   }
   return identified.get(root)
 }
-
-/**
- * The paths of Pub/Sub and Queen have no organization, so they can lead to another one's resources.
- * @param {Api} api
- * @param {string | null | undefined} scope
- * @param {string} organization
- */
-function requireOrganization(api, scope, organization) {
-  const served = scope?.split("/")[0] ?? organization
-  if (served === organization) return
-  throw new Refused(MISDIRECTED, "unknown",
-    `The ${api.name} at ${api.at} serves the organization ${served}, not ${organization}. To use it, log in with ${served}.`)
-}

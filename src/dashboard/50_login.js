@@ -80,7 +80,7 @@ function leave(message) {
   forget()
   past.clear()
   kinds.clear()
-  logsProject = null
+  scopes.clear()
   identified.clear()
   resting = wait = 0
   for (const dialog of document.querySelectorAll("dialog")) dialog.close()

@@ -60,21 +60,27 @@ function kindLinks() {
   }
 }
 
-// The logs can be in another project of the organization than the one of the login.
+// The location decides the project of the logs and the organization of the topics, whatever the login.
 
-let logsProject = null
+const scopes = new Map()                  // API → its location's Queues-Scope
 
-const projectOfPage = () => (kindOfPage().api === QUEEN && logsProject) || currentProject()
+function projectOfPage() {
+  const { api } = kindOfPage()
+  const scope = scopes.get(api)
+  if (!scope) return currentProject()
+  return api === PUBSUB ? `${scope}/${session.project}` : scope
+}
+
 const shownProject = () => projectOfPage().replace("/", " / ")
 
 function otherProjectNote() {
   if (!session || projectOfPage() === currentProject()) return null
-  return note(`The logs are in ${projectOfPage()}, not in ${currentProject()}.`, "warn")
+  return note(`The ${kindOfPage().title.toLowerCase()} are in ${projectOfPage()}, not in ${currentProject()}.`, "warn")
 }
 
-function setLogsProject(project) {
-  if (!session || project === logsProject) return
-  logsProject = project
+function setScope(api, scope) {
+  if (!session || api === QUEUES || scope === scopes.get(api)) return
+  scopes.set(api, scope)
   at("shown-project").textContent = shownProject()
 }
 

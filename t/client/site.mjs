@@ -85,21 +85,21 @@ async function logsOfAnotherProject(t) {
 }
 
 async function anotherOrganization(t) {
-  await t.api("POST", "/queues", { name: "jobs" })
   const page = await t.open()
-  const requested = []
-  page.on("request", (request) => requested.push(request.url()))
-  await page.goto(`${url}/foreign`)
+  const shown = () => page.locator("#shown-project").textContent()
+  const created = await fetch(`${url}/globex/v1/projects/${t.project}/topics/orders`,
+    { method: "PUT", headers: { "Authorization": `Bearer ${key}`, "Content-Type": "application/json" }, body: "{}" })
+  t.is(created.status, 200, "the topic exists")
+  await page.goto(`${url}/foreign#/topics/orders`)
   await t.login(page)
-  await page.getByText("Nothing needs attention.").waitFor()
-  t.is(await sections(page).allTextContents(), ["Queues"], "its logs and topics are not offered")
-
-  for (const route of ["logs", "logs/a", "topics", "topics/abc", "subs", "subs/abc"]) {
-    await page.goto(`${url}/foreign?${route}#/${route}`)
-    await page.getByText("serves the organization globex, not o").first().waitFor()
-  }
+  await page.getByRole("button", { name: "Delete…" }).click()
+  await page.getByRole("dialog").getByText(`The topics are in globex/${t.project}, not in o/${t.project}.`).waitFor()
+  t.is(await shown(), `globex / ${t.project}`, "the bar names the organization of the topics")
   await t.shot(page, "foreign")
-  t.is(requested.filter((each) => /\/globex\/(api|v1\/projects)\/.*[^/]$/.test(each)), [], "or requested")
+  await page.getByRole("button", { name: "Cancel" }).click()
+  await sections(page).getByText("Logs").click()
+  await page.getByRole("heading", { level: 1, name: "Logs" }).waitFor()
+  t.is(await shown(), "globex / p", "and that of the logs")
 }
 
 async function inheritedPolicy(t) {
