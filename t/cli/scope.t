@@ -18,6 +18,8 @@ queues_auth off;
 location /v1/projects/ { queues_pubsub_api acme; }
 location /api/v1/      { queues_queen_api acme/shop; }
 location /older/       { proxy_pass http://127.0.0.1:%%PORT%%/; proxy_hide_header Queues-Scope; }
+location = /closed/api/v1/ { return 444; }
+location /closed/      { proxy_pass http://127.0.0.1:%%PORT%%/; }
 location /busy/        { if (!-f %%DIR%%/ready) { return 503; } proxy_pass http://127.0.0.1:%%PORT%%/; }
 END
 my $cli = NgxQueues::Cli->new(server => $server, project => 'acme/shop');
@@ -89,6 +91,10 @@ subtest 'a node that names nothing' => sub {
     like(question(@command), qr/orders in this endpoint's project/, 'the question claims no project');
     like(run(@command, '--yes'), qr/\A0 (?!.*warning)/s, 'the command runs');
 };
+
+$cli->ok(qw/logs push orders 1/);
+like(run({ env => { QUEUES_KEY => undef } }, qw{logs delete orders --yes -p acme/shop --retries 0}, -e => $server->url . '/closed'),
+     qr/\A0 /, 'without a key, so it does behind a proxy that serves only the paths of resources');
 
 $server->finish;
 

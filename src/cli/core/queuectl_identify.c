@@ -104,7 +104,7 @@ queuectl_identify_api(queuectl_t *q, const char *path, const char *directive)
         return queuectl_scope_apply(q, NULL);
     }
 
-    if (a.code != CURLE_OK) {
+    if (a.code != CURLE_OK && (a.sent == 0 || q->key)) {
         a.sent = 0;     /* of the command's own request */
         return queuectl_http_failed(q, &a);
     }
