@@ -5,6 +5,8 @@ import copy
 import ctypes
 import functools
 import os
+import subprocess
+import sys
 import threading
 import time
 import unittest
@@ -138,6 +140,22 @@ class Package(unittest.TestCase):
         for exchange in exchanges:
             self.assertIsNone(exchange.finish())
             self.assertIn("queues", exchange.finish())
+
+    def test_relative_key_file_below_a_private_directory(self):
+        home = Path(os.environ["TMPDIR"], "home")
+        (home / "app").mkdir(parents=True)
+        (home / "app/key").write_text("qk_key")
+        (home / "app").chmod(0o755)
+        (home / "app/key").chmod(0o644)
+        self.addCleanup(home.chmod, 0o700)
+        program = ("import os; from ngx_queues import _http\n"
+                   "os.chmod('..', 0)\n"
+                   "if os.getuid() == 0: os.setuid(65534)\n"
+                   "print(_http.Client(None, None, None).credential.key)")
+        output = subprocess.check_output(
+            [sys.executable, "-c", program], cwd=home / "app", text=True,
+            env={**os.environ, "QUEUES_KEY": "", "QUEUES_KEY_FILE": "key"})
+        self.assertEqual(output, "qk_key\n")
 
     def test_result_retries_until_its_timeout(self):
         with (mock.patch("ngx_queues._http.Exchange",

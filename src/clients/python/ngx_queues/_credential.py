@@ -29,8 +29,9 @@ class Credential:
         self._path: Path | None = None
         if key_file and not key:
             try:
+                # The process may not be allowed to enter a parent directory.
+                key = _read(Path(key_file))
                 self._path = Path(key_file).absolute()
-                key = _read(self._path)
             except OSError as error:  # its path may be a misplaced key
                 raise OSError(error.errno, "Cannot read the file in "
                               f"QUEUES_KEY_FILE: {error.strerror}") from None
