@@ -173,6 +173,12 @@ fail_a_snapshot();
 like(backup(before => sub { $redis->command('BGREWRITEAOF') }), qr/^0 /,
      'the script waits while Redis postpones it after a failure');
 
+{
+    local $ENV{REDIS_CLI_OPTIONS} = '-h 127.0.0.1 --tls --user default --cacert ca.pem';
+
+    like(backup(), qr/^0 /, "the socket needs none of queues-restore's options for TLS");
+}
+
 $redis->command(qw/ACL SETUSER default -bgsave/);
 backup_fails('a forbidden BGSAVE', 'NOPERM');
 $redis->command(qw/ACL SETUSER default +bgsave -info/);
