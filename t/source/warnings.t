@@ -40,7 +40,9 @@ sub make {
 is(make('queuectl CC_OPT=-Werror'), 'failed, error', "the user's own -Werror applies");
 
 for my $file (qw/ngx_queues_module.so queuectl/) {
-    is(make("$dir/build/$file CC_OPT=-O1"), 'built, warning', "a user gets $file, and its warning");
+    is(make("$dir/build/$file CC_OPT=-O1 $_"), 'built, warning', "a user gets $file, and its warning: $_")
+        and utime undef, undef, "$dir/ngx_queues_module.c", "$dir/src/cli/core/main.c"
+        for '', 'WERROR=0';
     is(make("$dir/build/$file CC_OPT=-O1 WERROR=-Werror"), 'failed, error',
        'a strict build rejects it, although the object exists');
 }
