@@ -6,7 +6,7 @@
 --
 -- A project's size is estimated from the hash root:u, as its last measurement
 -- ("bytes", finished "at") plus what was admitted since ("added" - "base").
--- Removals do not lower the estimate; only the next measurement does.
+-- Most removals do not lower the estimate; only the next measurement does.
 --
 -- Admission charges up to MAX_CREDIT in advance, so most sends run no extra
 -- command.  A flood would outrun maintenance, so admission itself starts a
@@ -173,11 +173,26 @@ end
 function Quota.release(root, bytes)
     local measured, recent = read_usage(root)
     local of_measured = min(bytes, measured)
+    local of_recent = min(bytes - of_measured, recent)
 
-    if Context.limit.memory then
-        try('HINCRBY', root .. ':u', 'bytes', Lib.text(-of_measured))
-        try('HINCRBY', root .. ':u', 'added', Lib.text(-min(bytes - of_measured, recent)))
+    if not Context.limit.memory then
+        return
     end
+
+    -- The field stays absent until the first measurement.
+    if of_measured > 0 then
+        try('HINCRBY', root .. ':u', 'bytes', Lib.text(-of_measured))
+    end
+
+    if of_recent > 0 then
+        try('HINCRBY', root .. ':u', 'added', Lib.text(-of_recent))
+    end
+end
+
+
+-- Reverses Quota.charge() for data that is gone, and may soon be charged again.
+function Quota.refund(root, bytes)
+    Quota.release(root, floor(bytes * ROUNDING))
 end
 
 

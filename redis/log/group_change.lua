@@ -5,7 +5,8 @@ local Report, Group = require('lib.report'), require('log.group')
 local Lane, Log = require('log.lane'), require('log.log')
 local LogQueue, Settle = require('log.queue'), require('log.settle')
 local Start, Wake = require('log.start'), require('log.wake')
-local Page = require('lib.page')
+local Page, Quota = require('lib.page'), require('lib.quota')
+local Context = require('lib.context')
 local NewGroup = require('log.new_group')
 local call, concat = redis.call, table.concat
 
@@ -48,11 +49,15 @@ end
 
 
 -- A group has no cursors any more.  Returns how many there were.
-local function forget_cursors(g)
+local function forget_cursors(t, g)
     local n = call('HLEN', g.cursors)
 
     call('UNLINK', g.cursors, g.ready)
     g.passed, g.seen, g.consumed = 0, 0, 0
+
+    if Context.limit and n > 0 then
+        Quota.refund(t.p.root, n * Log.CURSOR_BYTES)
+    end
 
     return n
 end
@@ -62,7 +67,7 @@ end
 local function seek_all(t, g, to)
     local p = t.p
 
-    forget_cursors(g)
+    forget_cursors(t, g)
     Start.close_start(t, g)
     g.base = 0
 
@@ -188,7 +193,7 @@ function GroupChange.log_forget(root, args)
         if g then
             call('ZCARD', LogQueue.groups(root))
             call('HLEN', t.p.former)    -- keys of a wrong type fail here
-            cursors = cursors + forget_cursors(g)
+            cursors = cursors + forget_cursors(t, g)
 
             if metadata then
                 forget_group(t, g)

@@ -117,6 +117,7 @@ function Log.of_group(root, s)  return root .. ':lG:' .. s end
 
 Log.POPS = 1000             -- messages of a pop
 Log.GROUPS = 10000          -- groups of a queue
+Log.CURSOR_BYTES = 80       -- what a group keeps for each partition
 Log.KNOWN = 900             -- s for which ids are known at least
 Log.FULL = 100              -- messages for which windowBuffer waits no longer
 Log.SECONDS = 2147483647    -- the longest lease

@@ -28,7 +28,6 @@ local LUMP = 16             -- or so many at once, where enough are ready
 local KNOWN = 1000          -- groups of which is kept how many are due
 local TRIES = 32            -- lanes that may yield nothing, besides those
 local ROUND = 4             -- lanes looked at together, at first
-local CURSOR_BYTES = 80     -- what a group keeps for each partition
 
 -- key of a group's ready lanes → how many of those noted are due to it, from
 -- call to call
@@ -300,7 +299,7 @@ local function write(t, g, w)
     local new_cursors = Log.many('HSET', g.cursors, w.cursors, #w.cursors)
 
     if Context.limit and w.cursors[1] and new_cursors > 0 then
-        Quota.charge(t.p.root, new_cursors * CURSOR_BYTES)
+        Quota.charge(t.p.root, new_cursors * Log.CURSOR_BYTES)
     end
 
     Log.many('ZADD', g.ready, w.due, #w.due)

@@ -25,6 +25,12 @@ sub used_share {
     return sum0(map { $redis->call(qw/MEMORY USAGE/, $_, qw/SAMPLES 0/) // 0 } @{ $redis->call(KEYS => "$ROOT*") }) / $LIMIT;
 }
 
+sub estimate {
+    my %usage = @{ $redis->call(HGETALL => "$ROOT:u") };
+
+    return $usage{bytes} + $usage{added} - $usage{base};
+}
+
 sub pop_as {
     my ($group, $log, %query) = @_;
 
@@ -63,7 +69,18 @@ subtest 'a group is charged for the partitions that it reads' => sub {
     is($charge_of->('pinned', partition => 'p1'), 0, 'only once');
     is($charge_of->('slow', batch => 10, partitions => 10), 1000, 'for the ten of its first pop');
 
+    # Only a new group or a push starts another measurement.
+
+    wait_for { !$redis->call(HEXISTS => "$ROOT:u", 'pass') };
+
+    my $before = estimate();
+
+    $queen->post('consumer-groups/slow/queues/wide/seek', { timestamp => '2020-01-01T00:00:00Z' });
+    is($charge_of->('slow', batch => 10, partitions => 10), 1000, 'a replay creates its cursors again');
+    is(estimate(), $before, 'but the seek has refunded the old ones');
+
     $queen->delete("consumer-groups/$_") for qw/late pinned slow/;
+    is($before - estimate(), 1100, 'as does a deletion');
 };
 
 my ($groups, $response) = (0);
@@ -77,10 +94,7 @@ while ($groups++ < 80) {
 
 is("$response->{status} " . ($response->{json}{code} // ''), '429 project_limit', "group $groups is rejected");
 like($response->{json}{error}, qr/Delete unused groups.*"orders"/, 'with the advice and the log');
-
-my %usage = @{ $redis->call(HGETALL => "$ROOT:u") };
-
-cmp_ok(($usage{bytes} + $usage{added} - $usage{base}) / $LIMIT, '>', 1.25, "only once the project's estimate is that high");
+cmp_ok(estimate() / $LIMIT, '>', 1.25, "only once the project's estimate is that high");
 cmp_ok(used_share(), '<', 1.5, 'but within what the manual says to allow');
 
 # The estimate must stay above the threshold, however it is rounded.
