@@ -35,7 +35,7 @@ my $renamed = NgxQueues::RedisServer->new(config =>
 my $denied = NgxQueues::RedisServer->new;
 
 is($denied->client->call(qw/ACL SETUSER default/, split(' ', $rules),
-                         map { "-$_" } @optional, qw/function|list/),
+                         map { "-$_" } @optional, qw/function|list acl|dryrun/),
    'OK', 'the example ACL without the optional commands');
 
 subtest renamed => \&exercise, $renamed;

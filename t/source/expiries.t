@@ -34,6 +34,8 @@ my %ALLOWED = (
         [1, 'Without an exit record, a late DeleteMessage has no effect, as on a full Redis.'],
     'redis/schedules/workers.lua' =>
         [1, 'Without root:wk:Q, a worker is listed again at its next check-in.'],
+    'src/redis/checks/ngx_queues_redis_default_user.c' =>
+        [1, 'A dry run sets nothing.'],
 );
 
 my $EXPIRY = qr/(["'])(?:P?EXPIRE(?:AT)?|P?SETEX|GETEX|RESTORE|[PE]X(?:AT)?)\1/;
