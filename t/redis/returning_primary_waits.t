@@ -28,7 +28,17 @@ sub paste {
     return $output;
 }
 
-sub force_failover { return paste(qr/sentinel failover/, ($_[0]->running_sentinels)[0]) }
+# Sentinel keeps making attempts of its own, and responds with INPROG during one.
+
+sub force_failover {
+    my ($redis) = @_;
+
+    my $output;
+
+    wait_for { ($output = paste(qr/sentinel failover/, ($redis->running_sentinels)[0])) !~ /^INPROG/m } 60;
+
+    return $output;
+}
 
 # Sentinel learns a priority from INFO, which it requests every 10 seconds.
 

@@ -11,6 +11,7 @@ use Test::More;
 
 use NgxQueues::Docs 'block';
 use NgxQueues::SystemdHost;
+use NgxQueues::Wait;
 
 my $host = NgxQueues::SystemdHost->new;
 
@@ -78,7 +79,13 @@ await sentinels_know_priority_0
 crash_with_empty_disk $old
 notice_crash
 END
-    like(sh($force), qr/^NOGOODSLAVE/m, 'the forced failover fails');
+
+    # Sentinel keeps making attempts of its own, and responds with INPROG during one.
+
+    my $response;
+
+    wait_for { ($response = sh($force)) !~ /^INPROG/m } 60;
+    like($response, qr/^NOGOODSLAVE/m, 'the forced failover fails');
 
     like(sh(manual(qr/--scan/) =~ s/\bredis-cli/server $chosen/gr), qr/\Angxq:\S+ [1-9]\d*\z/, 'a replica shows its send count');
 
