@@ -52,6 +52,8 @@ describe("concurrently", { concurrency: true }, () => {
       const worker = await proxied(start, REPORT, async (request, forward) => {
         if (reports++ > 0) return forward()
         await stored.request("POST", "/messages/receive", { waitSeconds: 20 })
+        // The worker counts the lock's time from the arrival of its job, which a busy machine delays.
+        await sleep(1000)
       })
       await until(() => !worker.isRunning())
       assert.deepEqual(seen, ["active", "error"])
