@@ -85,7 +85,7 @@ my @soaks = slurp('t/README.md') =~ /^## Soaks\n(.*?)^## /ms ? $1 =~ /^\| `([\w-
 
 is_deeply(soak('', FAILING => 'spool sentinel'), {
     failed  => 1,
-    started => [ qw/run push outage workers bad_messages backlog replies/,
+    started => [ qw/run push/, 'push proxy', qw/outage workers bad_messages backlog replies/,
                  'mounts.t 400000', 'gates.t 10',
                  (map { "spool $_" } qw/standalone sentinel cluster/),
                  (map { "topology $_" } qw/cluster reshard sentinel/),

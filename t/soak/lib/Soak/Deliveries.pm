@@ -29,6 +29,7 @@ use constant {
     TIMEOUT => 5,               # seconds of a delivery
     HIDDEN => 35,               # and of its messages
     TAKEN => 10,                # until another worker delivers
+    PROXY_UP => 3,              # seconds between restarts of a proxy
 };
 
 sub new {
@@ -37,7 +38,7 @@ sub new {
     my $self = bless { counted => 'inf', %options }, $class;
 
     $self->{faults} = Soak::Faults->new(server => $self->{server},
-        say => $self->{say}, look => sub { },
+        say => $self->{say}, look => sub { }, proxy => $self->{proxy},
         journal => Soak::Journal->new($self->{journals}, 'faults'));
 
     for my $n (1 .. QUEUES) {
@@ -83,9 +84,19 @@ sub run {
 
     # a reload now and then, which explains nothing
 
+    my @first = $self->{proxy} ? qw/worker proxy reload/ : ();
+
+    # With a proxy, the workers then stay, so Soak::Resources sees what they leak.
+
+    my @cycle = $self->{proxy} ? 'proxy' : qw/worker worker reload worker/;
+
     do {
-        $faults->rest($every);
-        ++$n % 4 == 3 ? $faults->reload : $faults->worker;
+        $faults->rest($self->{proxy} && !@first ? PROXY_UP : $every);
+
+        my $fault = shift @first // $cycle[$n % @cycle];
+
+        $faults->$fault;
+        $n++;
     } while ($n < 2
              || !$self->{short} && grep { $self->counts($_)->{visible} }
                                    @{ $self->{queues} });
@@ -100,9 +111,9 @@ sub run {
     # what was open when the last workers died comes back later
 
     $self->idle;
-    $self->{say}->(sprintf '%d kills, %d reloads', map {
+    $self->{say}->(sprintf '%d kills, %d reloads, %d restarts of a proxy', map {
         $faults->{count}{$_} // 0
-    } qw/worker reload/);
+    } qw/worker reload proxy/);
 }
 
 sub counts { NgxQueues::Queue::expect($_[1]->get(''), 200)->{counts} }
@@ -256,7 +267,8 @@ sub lost {
 
         } elsif (!grep {
             $_->{r}{end} < $self->{counted} - $lag
-            && !$self->killed($_->{r}, $lag) && !late($_->{r}, $lag)
+            && !$self->killed($_->{r}, $lag) && !$self->cut($_->{r}, $lag)
+            && !late($_->{r}, $lag)
         } @good) {
             $perhaps++;
         }
@@ -284,6 +296,16 @@ sub killed {
     } @{ $self->{fault} };
 }
 
+# whether the proxy stopped before it had passed on the response
+
+sub cut {
+    my ($self, $r, $lag) = @_;
+
+    return scalar grep {
+        $_->{kind} eq 'proxy' && $_->{end} > $r->{begin} && $_->{begin} < $r->{end} + $lag
+    } @{ $self->{fault} };
+}
+
 # a busy machine may answer when the server has given up, as Soak::Herd says
 
 sub late {
@@ -305,12 +327,12 @@ sub doubled {
 
         $self->{count}{doubled}++;
 
-        my $late = late($a->{r}, $lag);
+        my $has_failed = late($a->{r}, $lag) || $self->cut($a->{r}, $lag);
 
         $problem->(doubled => "$key came again for no reason", @both)
-            if !$late && !$self->killed($a->{r}, $lag);
+            if !$has_failed && !$self->killed($a->{r}, $lag);
         $problem->(early => "$key came again too early", @both)
-            if !$late && $b->{r}{claimed} < $a->{r}{claimed} + HIDDEN - $lag;
+            if !$has_failed && $b->{r}{claimed} < $a->{r}{claimed} + HIDDEN - $lag;
         $problem->(count => "$key: receiveCount $b->{count} after $a->{count}",
                    @both)
             if $b->{count} <= $a->{count};

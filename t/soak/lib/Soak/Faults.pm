@@ -23,6 +23,7 @@ package Soak::Faults;
 #     rewrite  Redis writes its file anew, and is killed meanwhile
 #     replica  Redis is a replica for two seconds
 #     limit    Redis closes all connections and takes no new ones for a second
+#     proxy    is killed and stopped in turn, and started again within two seconds
 
 use strict;
 use warnings;
@@ -287,6 +288,17 @@ sub limit {
     $self->rest(1);
     $client->call(qw/CONFIG SET maxclients 4000/);
     $self->done(limit => $begin);
+}
+
+sub proxy {
+    my ($self) = @_;
+
+    my $begin = now;
+
+    $self->{proxy}->stop(($self->{count}{proxy} // 0) % 2 ? 'TERM' : 'KILL');
+    $self->rest(rand 2);
+    $self->{proxy}->start;
+    $self->done(proxy => $begin);
 }
 
 # what has not ended after so many seconds

@@ -79,6 +79,7 @@ my @explained = (
     [limit => error => qr/^no $link: $refused$while$/],
     [limit => error => qr/^Redis replied: "ERR max number of clients [^"]+"/],
     [disk => error => qr/^backlog directory failed: .*, because $no_space/],
+    [proxy => error => qr/^push deliveries to URLs fail, because "queues_push_proxy" is unreachable/],
     [worker => alert => qr/^worker process (\d+) exited on signal 9$/],
     ['' => warn => qr/^a client request body is buffered to a temporary file/],
     ['' => warn => qr/^delivery status in \S+ \w+ "[^"]+" $status/],

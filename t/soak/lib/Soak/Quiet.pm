@@ -155,6 +155,12 @@ sub judge_end {
 
     $problem->(slow => "$end: an event took $slowest s")
         if $slowest > ($end eq 'drop' ? $PROBATION : $CLOSE_DELAY) + scaled($SLACK);
+
+    if ($self->{proxy}) {
+        $problem->(idle => "$end: a tunnel was reused after 5 idle seconds") if $reused;
+        return;
+    }
+
     $problem->(untested => "$end: no old connection was reused") if !$reused;
     $problem->(untested => "$end: no request had to be resent")
         if $end ne 'keep' && !$resent;

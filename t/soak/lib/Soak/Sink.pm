@@ -20,7 +20,7 @@ package Soak::Sink;
 #     $sink->stop;                          what is open counts as not answered
 #
 # With buffered => 1, the journal is written only at the stop, so that a slow
-# disk delays no response.
+# disk delays no response. host is its address (default: 127.0.0.1).
 #
 # What is told is in force when the call returns. Without an answer: 200, at
 # once. Without a secret "signed" is 1.
@@ -46,8 +46,8 @@ my $owner = $$;
 sub new {
     my ($class, %options) = @_;
 
-    my $listen = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 1024,
-                                       ReuseAddr => 1) or die "listen: $!";
+    my $listen = IO::Socket::INET->new(LocalAddr => $options{host} // '127.0.0.1',
+        Listen => 1024, ReuseAddr => 1) or die "listen: $!";
 
     socketpair my $here, my $there, AF_UNIX, SOCK_STREAM, 0
         or die "socketpair: $!";
