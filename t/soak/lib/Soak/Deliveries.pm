@@ -10,7 +10,7 @@ package Soak::Deliveries;
 use strict;
 use warnings;
 
-use List::Util qw/max min sum0/;
+use List::Util qw/any max min sum0/;
 use POSIX ();
 use Time::HiRes 'sleep';
 
@@ -89,6 +89,7 @@ sub run {
     # With a proxy, the workers then stay, so Soak::Resources sees what they leak.
 
     my @cycle = $self->{proxy} ? 'proxy' : qw/worker worker reload worker/;
+    my $least = @first + 2;
 
     do {
         $faults->rest($self->{proxy} && !@first ? PROXY_UP : $every);
@@ -97,7 +98,7 @@ sub run {
 
         $faults->$fault;
         $n++;
-    } while ($n < 2
+    } while ($n < $least
              || !$self->{short} && grep { $self->counts($_)->{visible} }
                                    @{ $self->{queues} });
 
@@ -231,6 +232,7 @@ sub judge {
     $self->lost(\%sent, \%got, $lag);
     $self->doubled($lag, $_, @{ $got{$_} }) for sort keys %got;
     $self->gaps($lag);
+    $self->resumed($lag, $_) for grep { $_->{kind} eq 'proxy' } @{ $self->{fault} };
 
     my %count = (
         'messages sent' => scalar keys %sent,
@@ -243,6 +245,8 @@ sub judge {
     printf "%-40s %9d\n", $_, $count{$_} for sort keys %count;
     printf "%-40s %9.3f s\n", 'after a kill: longest without a delivery',
         $self->{gap} // 0;
+    printf "%-40s %9.3f s\n", 'after a restart of the proxy', $self->{proxy_gap} // 0
+        if $self->{proxy};
 }
 
 # All that was answered came and was answered, or is hidden still; what was
@@ -296,13 +300,14 @@ sub killed {
     } @{ $self->{fault} };
 }
 
-# whether the proxy stopped before it had passed on the response
+# whether the proxy may have stopped before it had passed on the response
 
 sub cut {
     my ($self, $r, $lag) = @_;
 
     return scalar grep {
-        $_->{kind} eq 'proxy' && $_->{end} > $r->{begin} && $_->{begin} < $r->{end} + $lag
+        $_->{kind} eq 'proxy' && $_->{end} > $r->{claimed} - $lag
+        && $_->{begin} < $r->{end} + $lag
     } @{ $self->{fault} };
 }
 
@@ -354,7 +359,8 @@ sub gaps {
         for my $i (1 .. $#r) {
             my ($a, $b) = @r[$i - 1, $i];
             my ($kill) = grep {
-                $_->{begin} > $a->{begin} - $lag && $_->{begin} < $b->{begin}
+                $_->{kind} ne 'proxy'
+                && $_->{begin} > $a->{begin} - $lag && $_->{begin} < $b->{begin}
             } @{ $self->{fault} } or next;
 
             # at the end there are only hidden ones
@@ -368,6 +374,26 @@ sub gaps {
                     . ' a worker was killed', $path, $gap), $a, $kill, $b)
                 if !$self->{short} && $gap > TAKEN + $lag;
         }
+    }
+}
+
+# Deliveries resume after a restart of the proxy. Failed ones may wait for their
+# retry, so only a queue with messages that have had no attempt counts.
+
+sub resumed {
+    my ($self, $lag, $restart) = @_;
+
+    for my $path (map { '/' . $_->name } @{ $self->{queues} }) {
+        my @later = grep { $_->{path} eq $path && $_->{begin} > $restart->{end} } @{ $self->{push} };
+
+        next if !any { (split /:/)[1] == 1 } map { @{ $_->{items} } } @later;
+
+        my $gap = $later[0]{begin} - $restart->{end};
+
+        $self->{proxy_gap} = max $self->{proxy_gap} // 0, $gap;
+        $self->{problem}->(gap => sprintf('%s: nothing came for %.1f s after the proxy was back',
+                                          $path, $gap), $restart, $later[0])
+            if !$self->{short} && $gap > TAKEN + $lag;
     }
 }
 

@@ -23,7 +23,7 @@ package Soak::Faults;
 #     rewrite  Redis writes its file anew, and is killed meanwhile
 #     replica  Redis is a replica for two seconds
 #     limit    Redis closes all connections and takes no new ones for a second
-#     proxy    is killed and stopped in turn, and started again within two seconds
+#     proxy    gets SIGKILL or SIGTERM in turn, and starts up to two seconds after its end
 
 use strict;
 use warnings;

@@ -42,6 +42,7 @@ sub new {
 http_port 127.0.0.1:$self->{port}
 max_filedescriptors 8192
 shutdown_lifetime 1 second
+pinger_enable off
 http_access allow CONNECT
 END
 
@@ -66,21 +67,7 @@ sub start {
 sub stop {
     my ($self, $signal) = @_;
 
-    return NgxQueues::Process::stop(delete $self->{pid}, $signal, 10);
-}
-
-# Squid changes its user, after which the kernel no longer ends it with its parent.
-
-my $owner = $$;
-
-sub DESTROY {
-    my ($self) = @_;
-
-    local ($?, $@, $!);     ## no critic (RequireInitializationForLocalVars)
-
-    $self->stop('KILL') if $$ == $owner && $self->{pid};
-
-    return;
+    return NgxQueues::Process::stop($self->{pid}, $signal, 10);
 }
 
 1;

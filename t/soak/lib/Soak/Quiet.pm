@@ -22,6 +22,7 @@ my $CLOSE_DELAY = 0.3;      # a request within it crosses the endpoint's close
 my $PROBATION = 2;          # until nginx gives up on a dropped connection
 my $SLACK = 2;              # for TCP's timers, which are coarse
 my $KEPT = 55;              # nginx's own idle limit
+my $KEPT_TUNNEL = 4;        # the same through a proxy
 
 sub new {
     my ($class, %options) = @_;
@@ -123,6 +124,7 @@ sub judge_end {
     my ($self, $end, $events, $connections) = @_;
 
     my $problem = $self->{problem};
+    my $kept = $self->{proxy} ? $KEPT_TUNNEL : $KEPT;
     my $reused = 0;
     my @delays;
 
@@ -138,7 +140,7 @@ sub judge_end {
         $problem->(doubled => "$name arrived again") if @repeats;
         $problem->(attempt => "$name took $arrival->{attempt} attempts") if $arrival->{attempt} > 1;
         $problem->(idle => "$name came on a connection that was idle for $arrival->{idle} s")
-            if $arrival->{idle} > $KEPT + scaled(1);
+            if $arrival->{idle} > $kept + scaled(1);
 
         $reused++ if $arrival->{idle} >= 5;
         push @delays, $arrival->{time} - $event->{sent};
@@ -156,10 +158,9 @@ sub judge_end {
     $problem->(slow => "$end: an event took $slowest s")
         if $slowest > ($end eq 'drop' ? $PROBATION : $CLOSE_DELAY) + scaled($SLACK);
 
-    if ($self->{proxy}) {
-        $problem->(idle => "$end: a tunnel was reused after 5 idle seconds") if $reused;
-        return;
-    }
+    # nginx closes a tunnel before any of these endpoints would.
+
+    return if $self->{proxy};
 
     $problem->(untested => "$end: no old connection was reused") if !$reused;
     $problem->(untested => "$end: no request had to be resent")
