@@ -86,6 +86,7 @@ sub readme_ratio {
     return rounded($ratio) . ($ratio > 1 ? ' **(we lose)**' : '');
 }
 
+my ($nats_version) = $results =~ /NATS (\d+\.\d+)/;
 my @node = column($node_cpu, qr/./, 1);
 my @python = column($python, qr/./, 1);
 my @webhooks = webhook_shares(qr/./);
@@ -98,7 +99,8 @@ is_deeply(figure_rows($summary), [
       readme_ratio(max @small) . ', at 100 per second' ],
     [ 'Server ÷ **RabbitMQ**, 10 KB of JSON', readme_ratio(min @large) . ', unbatched',
       readme_ratio(max @large) . ', in batches' ],
-    [ 'Server ÷ NATS JetStream, one queue', readme_ratio(min @nats), readme_ratio(max @nats) . ', for sends in batches' ],
+    [ "Server ÷ NATS JetStream $nats_version, one queue", readme_ratio(min @nats),
+      readme_ratio(max @nats) . ', for sends in batches' ],
     [ 'Node.js package ÷ BullMQ', readme_ratio(min @node) . ', in batches',
       readme_ratio(max @node) . ', with one sequential sender' ],
     [ 'Python package ÷ Celery', readme_ratio(min @python), readme_ratio(max @python) ],
@@ -114,8 +116,7 @@ is_deeply([ (map { rabbitmq_ratios($_) } qr/^200.*batched/, qr/per second/, qr/^
 
 cmp_ok(scalar(() = $summary =~ s/^\|.*//mgr =~ /\S+/g), '<=', 70, 'little prose follows them');
 
-is_deeply([ $summary =~ /NATS (\d+\.\d+)/, $summary =~ /RabbitMQ (\d+\.\d+)/ ],
-          [ $results =~ /NATS (\d+\.\d+)/, $page =~ /RabbitMQ (\d+\.\d+)/ ], "the peers' versions");
+is_deeply([ $summary =~ /RabbitMQ (\d+\.\d+)/ ], [ $page =~ /RabbitMQ (\d+\.\d+)/ ], "RabbitMQ's version");
 
 is_deeply([ /accepts? (\S+) small .* or (\S+) in batches/ ], [ map { rate($_) } 'Send 1', 'Send 10' ], 'sends per second')
     for $summary, $page;
