@@ -48,9 +48,12 @@ sub boot {
 
     # The kernel has NVMe built in, so it needs no initrd. With fixed addresses, QEMU
     # translates each library only once.
+    #
+    # For a machine that can have only one core, QEMU 7.2 emulates no memory barriers.
+    # Its NVMe disk can then miss a request, and the replay of the journal hangs.
 
     $self->{pid} = spawn({ out => $console }, 'qemu-system-x86_64',
-        $uses_kvm ? qw/-accel kvm -cpu host/ : qw/-accel tcg/,
+        $uses_kvm ? qw/-accel kvm -cpu host/ : ('-accel', 'tcg', '-smp', '1,maxcpus=2'),
         qw/-nodefaults -no-reboot -display none -serial stdio -m 1536/,
         -kernel => "$IMAGE/kernel",
         -append => 'root=/dev/nvme0n1 rootwait console=ttyS0 quiet systemd.show_status=1 norandmaps mitigations=off init_on_alloc=0',
