@@ -16,11 +16,11 @@ use Test::More;
 
 use NgxQueues::Api 'expect';
 use NgxQueues::Cli;
+use NgxQueues::DebianProxy qw/enter_proxy_namespace run spawn_proxy/;
 use NgxQueues::Dns;
 use NgxQueues::Docs 'block';
 use NgxQueues::Endpoint;
-use NgxQueues::Namespace 'enter_network_namespace';
-use NgxQueues::Process qw/slurp spawn spurt temp_dir/;
+use NgxQueues::Process qw/spawn spurt temp_dir/;
 use NgxQueues::Push;
 use NgxQueues::Wait;
 
@@ -28,12 +28,7 @@ my $GUIDE = 'docs/webhooks/customers.md';
 my %ADDRESS = ('hooks.example.com' => '93.184.216.34', 'private.example.com' => '10.1.0.5');
 my $CLONE_NEWNET = 0x4000_0000;
 
-sub run { return system(@_) == 0 || die "@_ failed\n" }
-
-local $ENV{PATH} = "$ENV{PATH}:/usr/sbin";
-
-enter_network_namespace(mount => 1, prepare => sub { run("$NgxQueues::Process::top/src/tools/install proxies >&2"); () })
-    or plan skip_all => 'needs root or user namespaces';
+enter_proxy_namespace() or plan skip_all => 'needs root or user namespaces';
 
 require 'syscall.ph';       ## no critic (RequireBarewordIncludes)
 
@@ -75,7 +70,6 @@ outside(sub {
 
 spurt("$dir/hosts", join '', "127.0.0.1 localhost\n", map { "$ADDRESS{$_} $_\n" } keys %ADDRESS);
 run(qw/mount --bind/, "$dir/hosts", '/etc/hosts');
-run(qw{mount -t tmpfs tmpfs}, $_) for qw{/run /dev/shm /var/log/squid};
 chmod 0755, $dir;
 
 my $squid_limit = '';
@@ -96,11 +90,7 @@ sub connect_to { return IO::Socket::IP->new(PeerHost => $_[0], PeerPort => $_[1]
 sub start_proxy {
     my ($name) = @_;
 
-    my $pid = outside(sub { spawn({ out => "$dir/$name.log" }, $PROXIES{$name}->()) });
-
-    wait_for { connect_to('10.0.0.2', 3128) } 60 or die "$name does not start:\n", slurp("$dir/$name.log");
-
-    return $pid;
+    return outside(sub { spawn_proxy('10.0.0.2:3128', $PROXIES{$name}->()) });
 }
 
 sub stop_proxy { return NgxQueues::Process::stop($_[0], 'KILL', 10) }

@@ -72,35 +72,39 @@ sub subscribe {
     return $s->{subscription};
 }
 
+# Returns the faults that always happen, and those that then repeat while messages
+# wait. Each is a pause in seconds and a method of Soak::Faults. A reload must cause
+# no redelivery.
+
+sub fault_schedule {
+    my ($self) = @_;
+
+    my ($kill, $restart, $reload) = map { [$self->{short} ? 1.5 : 10, $_] } qw/worker proxy reload/;
+    my $quick_restart = [PROXY_UP, 'proxy'];
+
+    return [$kill, $kill], [$reload, $kill, $kill, $kill] if !$self->{proxy};
+
+    # After the reload, the workers stay, so Soak::Resources sees what they leak.
+
+    return [$kill, $restart, $reload, $quick_restart, $quick_restart], [$quick_restart];
+}
+
 sub run {
     my ($self) = @_;
 
     my $faults = $self->{faults};
     my @senders = map { $self->start_sender($_) } 0 .. QUEUES - 1;
-    my $every = $self->{short} ? 1.5 : 10;
-    my $n = 0;
+    my ($required, $repeated) = $self->fault_schedule;
+    my $repetitions = 0;
 
     $self->{begin} = now();
 
-    # a reload now and then, which explains nothing
+    while (@$required || !$self->{short} && $self->has_backlog) {
+        my ($pause, $fault) = @{ shift @$required // $repeated->[$repetitions++ % @$repeated] };
 
-    my @first = $self->{proxy} ? qw/worker proxy reload/ : ();
-
-    # With a proxy, the workers then stay, so Soak::Resources sees what they leak.
-
-    my @cycle = $self->{proxy} ? 'proxy' : qw/worker worker reload worker/;
-    my $least = @first + 2;
-
-    do {
-        $faults->rest($self->{proxy} && !@first ? PROXY_UP : $every);
-
-        my $fault = shift @first // $cycle[$n % @cycle];
-
+        $faults->rest($pause);
         $faults->$fault;
-        $n++;
-    } while ($n < $least
-             || !$self->{short} && grep { $self->counts($_)->{visible} }
-                                   @{ $self->{queues} });
+    }
 
     for my $pid (@senders) {
         waitpid $pid, 0;
@@ -119,14 +123,18 @@ sub run {
 
 sub counts { NgxQueues::Queue::expect($_[1]->get(''), 200)->{counts} }
 
+sub has_backlog {
+    my ($self) = @_;
+
+    return any { $self->counts($_)->{visible} } @{ $self->{queues} };
+}
+
 # until only what is hidden is left
 
 sub idle {
     my ($self) = @_;
 
-    wait_for {
-        !grep { $self->counts($_)->{visible} } @{ $self->{queues} }
-    } 90 or $self->{problem}->(rest => 'messages stay in the queues: '
+    wait_for { !$self->has_backlog } 90 or $self->{problem}->(rest => 'messages stay in the queues: '
         . join ', ', map { $_->counts } @{ $self->{queues} });
 }
 

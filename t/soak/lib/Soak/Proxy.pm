@@ -7,27 +7,16 @@ package Soak::Proxy;
 use strict;
 use warnings;
 
-use IO::Socket::IP;
-
-use NgxQueues::Namespace 'enter_network_namespace';
-use NgxQueues::Process qw/free_port slurp spawn spurt temp_dir/;
-use NgxQueues::Wait;
+use NgxQueues::DebianProxy qw/enter_proxy_namespace run spawn_proxy/;
+use NgxQueues::Process qw/free_port spurt temp_dir/;
 
 my $ENDPOINT_ADDRESS = '93.184.216.34';
-
-sub run { return system(@_) == 0 || die "@_ failed\n" }
 
 # Restarts the soak, so call it first. Returns the endpoints' address, or false.
 
 sub enter_namespace {
-    my $install = sub { run("$NgxQueues::Process::top/src/tools/install proxies >&2"); @ARGV };
-
-    enter_network_namespace(mount => 1, prepare => $install) or return;
-
-    local $ENV{PATH} = "$ENV{PATH}:/usr/sbin";
-
+    enter_proxy_namespace() or return;
     run("ip address add $ENDPOINT_ADDRESS dev lo");
-    run(qw{mount -t tmpfs tmpfs}, $_) for qw{/run /dev/shm /var/log/squid};
 
     return $ENDPOINT_ADDRESS;
 }
@@ -56,10 +45,7 @@ sub directive { my ($self) = @_; return "queues_push_proxy 127.0.0.1:$self->{por
 sub start {
     my ($self) = @_;
 
-    $self->{pid} = spawn({ out => "$self->{dir}/log" }, qw{/usr/sbin/squid -N -f}, "$self->{dir}/squid.conf");
-
-    wait_for { IO::Socket::IP->new("127.0.0.1:$self->{port}") } 60
-        or die "Squid does not start:\n", slurp("$self->{dir}/log");
+    $self->{pid} = spawn_proxy("127.0.0.1:$self->{port}", qw/squid -N -f/, "$self->{dir}/squid.conf");
 
     return;
 }
