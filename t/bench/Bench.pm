@@ -414,6 +414,12 @@ sub used_memory {
     return $bytes;
 }
 
+sub aof_bytes {
+    my ($instance) = @_;
+
+    return ($instance->command(qw/INFO persistence/) =~ /^aof_current_size:(\d+)/m)[0];
+}
+
 # seconds of CPU while something is done: { nginx, redis }
 
 sub spent {

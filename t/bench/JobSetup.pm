@@ -142,12 +142,13 @@ sub counters {
 
     return { %counters, all => sum0(values %counters),
              calls => sum0($statistics =~ /^cmdstat_$CALL:calls=(\d+)/mg),
+             aof => Bench::aof_bytes($self->{redis}),
              bytes => $self->{redis}->command(qw/INFO memory/)
                       =~ /^used_memory:(\d+)/m };
 }
 
 # Returns per job: µs of CPU (redis, nginx, node, all), Redis calls, the growth
-# of Redis in bytes, and the median delay in ms.
+# of Redis and of its AOF in bytes, and the median delay in ms.
 
 sub run {
     my ($self, $jobs, $rate) = @_;

@@ -12,8 +12,8 @@ use Chart;
 use Figures ();
 
 my @WORKLOADS = qw/peers.* halfload jobssingle jobssizing jobscalls package.* fifoone guide
-                   enqueue inbox reply.* gates packed.* spool.* fifo delayed dead late wake push
-                   pushfair pushidle.* pushmany queenpush queenpop pubsub.* sqs largest/;
+                   enqueue inbox reply.* gates packed.* spool.* history scrape fifo delayed dead late
+                   wake push pushfair pushidle.* pushmany queenpush queenpop pubsub.* sqs largest/;
 
 sub workloads { return '^(?:' . join('|', @WORKLOADS) . ')$' }
 

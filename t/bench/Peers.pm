@@ -25,8 +25,12 @@ my %LABEL = (produce => 'Send %d', consume => 'Receive %d, then ack',
 
 my (@table, @columns);
 
+# [workload, nginx µs, Redis µs]
 
-# The last is the one in the table.
+my @own_costs;
+
+
+# The last is the one in the chart.
 
 sub nats_programs { return ('nats-server', $ENV{BENCH_NATS} // ()) }
 
@@ -68,12 +72,12 @@ sub publish {
 }
 
 # Returns the median CPU per message as { mode => { broker => µs } }. Brokers in
-# the option "unlisted" stay out of the table.
+# the option "uncharted" stay out of the chart.
 
 sub compare {
     my ($brokers, %options) = @_;
 
-    my @all = (@$brokers, @{ $options{unlisted} // [] });
+    my @all = (@$brokers, @{ $options{uncharted} // [] });
     my $runs = Compare::alternate(\@all, %options);
     my %costs;
 
@@ -94,14 +98,14 @@ sub compare {
             push @texts, sprintf '%s (%.0f)', $cost,
                          sprintf '%.2e', Compare::median_of('rate', $own);
 
-            row("$workload, $name", numbers(1, '', @$own),
-                internal => $index > 0 && $index < @$brokers,
+            row("$workload, $name", numbers(1, '', @$own), internal => 1,
                 $index ? (cpu => undef) : (), values => [micro($cost)]);
             Chart::bar($workload, $name, $cost)
                 if !$options{suffix} && $index < @$brokers;
         }
 
-        publish($workload, $brokers, @texts);
+        publish($workload, \@all, @texts);
+        push @own_costs, [$workload, map { sprintf '%.2f', $_ } cpu(1, '', @{ $runs->{$mode}[0] })];
     }
 
     return \%costs;
@@ -119,8 +123,8 @@ sub with_targets {
     my $costs = compare(
         \@brokers, %options, rounds => 2 * rounds,
         modes => [qw/produce consume produce work/],
-        unlisted => [$brokers[1]{name} eq $nats
-                     ? () : Brokers::nats('nats-server')]);
+        uncharted => [$brokers[1]{name} eq $nats
+                      ? () : Brokers::nats('nats-server')]);
 
     for my $target (@$targets) {
         my ($mode, $name, $limit) = @$target;
@@ -204,8 +208,9 @@ sub summary {
         [$_->{workload}, map { $_ // '' } @{ $_->{columns} }{@columns}]
     } @table;
 
-    return summary_table('Server CPU per message in µs (messages per second)',
-                         ['Workload', @columns], @rows);
+    summary_table('Server CPU per message in µs (messages per second)', ['Workload', @columns], @rows);
+
+    return summary_table("The CPU time of $OURS, by server", ['Workload', 'nginx µs', 'Redis µs'], @own_costs);
 }
 
 1;

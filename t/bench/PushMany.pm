@@ -1,7 +1,8 @@
 package PushMany;
 
 # One event for each of 1,000 HTTPS endpoints, with and without hanging ones, what a
-# TLS handshake adds to a delivery, and what an event costs that travels alone.
+# TLS handshake adds to a delivery, what an event costs that travels alone, and the memory
+# of an idle connection.
 
 use strict;
 use warnings;
@@ -182,11 +183,15 @@ sub measure {
 }
 
 sub with_endpoints {
-    my ($workload) = @_;
+    my ($workload, $certificates) = @_;
 
     my $tls = NgxQueues::Tls->new;
+    my $issuer = $tls;
+
+    $issuer = $issuer->intermediate for 2 .. $certificates // 1;
+
     my $dns = NgxQueues::Dns->new('*' => { A => ['127.0.0.1'] });
-    my $endpoints = endpoints($tls->files('*.example.com'));
+    my $endpoints = endpoints($issuer->files('*.example.com'));
     my $broker = Bench::instance($ENV{MODULE});
 
     Bench::on($broker, sub {
@@ -203,6 +208,44 @@ sub with_endpoints {
 
     close $endpoints->{silent};
     $_->quit for $broker, $endpoints->{server};
+
+    return;
+}
+
+# The first round fills the DNS cache and the allocator's free lists, on connections that close.
+
+sub idle_connection_bytes {
+    my ($endpoints) = @_;
+
+    my $count = 500;
+    my @ids = map { subscribe($endpoints, "c$_", '/close') } 1 .. $count;
+    my $round = sub {
+        await_arrivals($endpoints, 1, sub { client()->post(Bench::API . "/p/queues/c$_/messages", one()) })
+            for 1 .. $count;
+    };
+
+    $round->();
+    call(PATCH => "/$ids[$_ - 1]", { target => { url => "https://c$_.example.com:$endpoints->{port}/" } })
+        for 1 .. $count;
+
+    my $before = dirty();
+
+    $round->();
+
+    my ($pid) = server()->worker_pids;
+
+    die "the connections were closed\n" if (() = glob "/proc/$pid/fd/*") < $count;
+
+    return (dirty() - $before) / $count;
+}
+
+sub idle_connections {
+    for my $certificates (1, 3) {
+        with_endpoints(sub {
+            row("Idle webhook connection, certificate chain of $certificates",
+                values => [[sprintf '%.0f bytes in nginx', idle_connection_bytes(@_)]]);
+        }, $certificates);
+    }
 
     return;
 }

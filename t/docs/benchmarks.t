@@ -70,7 +70,7 @@ sub broker_cells {
     return map { (column($results, qr/^\Q$name\E$/, $_))[0] } 1, 2;
 }
 
-sub rate { return rounded(column($results, qr/^\Q$_[0]\E, ngx_queues$/, 1)) }
+sub rate { return rounded((broker_cells(@_))[0] =~ /\((.*)\)/) }
 
 sub nats_ratio {
     my ($own, $nats) = map { s/ .*//r } broker_cells(@_);

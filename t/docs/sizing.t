@@ -56,18 +56,18 @@ sub result {
 
 sub redis_cost { return sum map { result($_, 'Redis µs') } @_ }
 
-my %suffixes = (Standard => 'ngx_queues', FIFO => 'FIFO with 1,000 groups', Delayed => 'delayed');
+my %suffixes = (Standard => '', FIFO => ', FIFO with 1,000 groups', Delayed => ', delayed');
 
 for my $row (table($sizing, 'The ceiling of one queue')) {
     my ($messages, $send, $consume, $ceiling) = @$row;
     my ($kind) = split ' ', $messages;
 
     $consume =~ s/(\d+), then ack/+ ack $1/ if $kind ne 'Standard';
-    is_near($ceiling, 1e6 / redis_cost(map { "$_, $suffixes{$kind}" } $send, $consume),
+    is_near($ceiling, 1e6 / redis_cost(map { "$_$suffixes{$kind}" } $send, $consume),
             "$messages, $send, $consume");
 }
 
-my ($fifo, $standard) = map { redis_cost("Send 1, $_", "Receive + ack 1, $_") } $suffixes{FIFO}, 'standard queue';
+my ($fifo, $standard) = map { redis_cost("Send 1$_", "Receive + ack 1$_") } $suffixes{FIFO}, ', standard queue';
 my ($factor) = $sizing =~ /FIFO queue takes about (\S+) times/;
 
 is($factor, sprintf('%.1f', $fifo / $standard), 'a FIFO queue beside a standard one');
