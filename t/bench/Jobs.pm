@@ -109,9 +109,9 @@ sub measure {
 # The first fill brings BullMQ's event stream to its maximum length.
 
 sub waiting_jobs {
-    my ($name) = @_;
+    my ($name, %settings) = @_;
 
-    my $setup = JobSetup->new($name, consumers => 0, batch => 10);
+    my $setup = JobSetup->new($name, consumers => 0, batch => 10, %settings);
 
     $setup->run(6000);
 

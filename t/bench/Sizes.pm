@@ -23,12 +23,16 @@ my $STAYING = 1000;
 my $DAY = 86_400;
 my $BODY = 'x' x 198;
 my $REASON = 'card declined';       # stored with the prefix "worker: "
+my $ADDED = 'bytes more than a waiting message';
 my $REPLY_LOCATION = 'location /render { queues_enqueue o/p/render request reply=5m; }';
 
 my $serial = 0;
 
 sub parts {
-    return (sizesmemory => sub { on_new_broker($_) for \&waiting, \&received, \&staying, \&protocols, \&resources },
+    return (sizesmemory => sub {
+                on_new_broker($_) for \&waiting, \&received, \&staying, \&protocols, \&resources;
+                waiting_jobs();
+            },
             sizesaof => sub { on_new_broker(\&written); written_by_jobs() });
 }
 
@@ -58,7 +62,7 @@ sub new_name { return sprintf 'name-%011d', ++$serial }
 sub memory {
     my $connection = redis()->client;
 
-    used_memory();
+    Bench::used_memory();           # waits until Redis has freed what was deleted
 
     my $bytes = NgxQueues::RedisMemory::used_memory($connection);
     my %info = $connection->call(qw/INFO memory/) =~ /^(\w+):(\d+)/mg;
@@ -90,12 +94,12 @@ sub send_all {
     return $queue->send(map { +{ body => $BODY, $fields ? $fields->() : () } } 1 .. $ITEMS);
 }
 
-sub receive_all {
-    my ($queue, $batch) = @_;
+sub receive_batch {
+    my ($queue, $size) = @_;
 
-    my @messages = map { $queue->receive(maxMessages => $batch) } 1 .. $ITEMS / $batch;
+    my @messages = $queue->receive(maxMessages => $size);
 
-    return @messages == $ITEMS ? @messages : die 'received ' . @messages . " of $ITEMS\n";
+    return @messages == $size ? @messages : die 'received ' . @messages . " of $size\n";
 }
 
 # Calls a method of NgxQueues::Queue that settles the messages, in batches of 10.
@@ -117,11 +121,14 @@ sub waiting {
     my $plain = growth($ITEMS, sub { send_all(new_queue()) });
 
     bytes_row('Message', $plain);
+
+    # The allocator rounds up some of these sizes much more than others.
+
     bytes_row("Message of $_ bytes", growth($ITEMS, sub {
         my $body = 'x' x ($_ - 2);
 
         send_all(new_queue(), sub { body => $body });
-    })) for 40, 1000, 10_000;
+    })) for 40, 500, 1000, 2100, 8300, 10_000;
 
     for my $case (
         ['Delayed', {}, sub { delaySeconds => 900 }],
@@ -135,7 +142,7 @@ sub waiting {
         my ($name, $settings, $fields) = @$case;
         my $queue = new_queue(%$settings);
 
-        bytes_row($name, growth($ITEMS, sub { send_all($queue, $fields) }) - $plain, 'more');
+        bytes_row($name, growth($ITEMS, sub { send_all($queue, $fields) }) - $plain, $ADDED);
     }
 
     my $queue = new_queue();
@@ -143,12 +150,18 @@ sub waiting {
     bytes_row('`Idempotency-Key`', growth($ITEMS, sub {
         expect($queue->post('/messages', { body => $BODY }, headers => { 'Idempotency-Key' => new_name() }), 201)
             for 1 .. $ITEMS;
-    }) - $plain, 'more');
+    }) - $plain, $ADDED);
 
     my @left = map { left_by_fifo($_) } sub { 'group' }, \&new_name;
 
     bytes_row('FIFO deduplication id, after the ack', $left[0]);
-    bytes_row('FIFO group, after the ack', $left[1] - $left[0], 'more');
+    bytes_row('FIFO group, after the ack', $left[1] - $left[0]);
+
+    return;
+}
+
+sub waiting_jobs {
+    bytes_row("Node.js package's job of $_ bytes", Jobs::waiting_jobs('node-1', bytes => $_)->{bytes}) for 200, 1000;
 
     return;
 }
@@ -160,7 +173,7 @@ sub left_by_fifo {
 
     return growth($ITEMS, sub {
         send_all($queue, sub { groupId => $group->(), deduplicationId => new_name() });
-        settle($queue, ack => [], $queue->receive(maxMessages => 10)) for 1 .. $ITEMS / 10;
+        settle($queue, ack => [], receive_batch($queue, 10)) for 1 .. $ITEMS / 10;
     });
 }
 
@@ -178,10 +191,10 @@ sub received {
 
         send_all($queue);
         bytes_row($name, growth($ITEMS, sub {
-            my @messages = receive_all($queue, $batch);
+            my @messages = map { receive_batch($queue, $batch) } 1 .. $ITEMS / $batch;
 
             settle($queue, @outcome, @messages) if @outcome;
-        }), 'more');
+        }), $ADDED);
     }
 
     return;
@@ -245,10 +258,11 @@ sub protocols {
         for (1 .. $ITEMS) {
             expect(client()->post('/render', $BODY, headers => { Prefer => 'respond-async' }), 202);
 
-            my ($message) = $queue->receive;
+            my ($message) = receive_batch($queue, 1);
             my $reply = { receiptHandle => $message->{receiptHandle}, status => 200, body => 'x' x 200 };
 
-            expect(client()->post('/v1/receipts/reply', { entries => [$reply] }), 200);
+            expect(client()->post('/v1/receipts/reply', { entries => [$reply] }), 200)->{results}[0]{ok}
+                or die "the reply was rejected\n";
         }
     }));
 
@@ -258,7 +272,7 @@ sub protocols {
 # Each resource is used once, which makes Redis cache its settings in Lua.
 
 sub resources {
-    my $count = 200;
+    my $count = 900;                # a topic can have 1,000 subscriptions
     my $topic = Pubsub::topic(0);
     my %settings = (retryPolicy => { delaysSeconds => [5, 60, 600] },
                     redrivePolicy => { deadLetterQueueId => new_queue()->name, maxReceiveCount => 4 });
@@ -268,7 +282,7 @@ sub resources {
             my $queue = new_queue(%settings);
 
             $queue->send($BODY);
-            settle($queue, ack => [], $queue->receive);
+            settle($queue, ack => [], receive_batch($queue, 1));
         }],
         [Topic => sub { Pubsub::publishes(Pubsub::topic(0), 1, 1) }],
         ['Pub/Sub subscription' => sub {
@@ -310,7 +324,7 @@ sub written {
 
         bytes_row("AOF, send $batch", aof_growth(sub { $queue->send(($BODY) x $batch) for 1 .. $ITEMS / $batch }));
         bytes_row("AOF, receive + ack $batch", aof_growth(sub {
-            settle($queue, ack => [], $queue->receive(maxMessages => $batch)) for 1 .. $ITEMS / $batch;
+            settle($queue, ack => [], receive_batch($queue, $batch)) for 1 .. $ITEMS / $batch;
         }));
     }
 
