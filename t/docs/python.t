@@ -9,7 +9,7 @@ use Test::More;
 
 use NgxQueues::Docs 'blocks';
 use NgxQueues::Docs::Features 'shell_setup';
-use NgxQueues::Packages 'script_ok';
+use NgxQueues::Packages qw/script_ok wait_for_output/;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Server;
 
@@ -21,8 +21,9 @@ my @blocks = blocks("$NgxQueues::Packages::PAGES/python.md");
 # it takes to install another.
 
 my $script = join '', map {
-    $_->{text} =~ /\A# (\S+\.py)\n/ ? "cat > $1 <<'END'\n$_->{text}END\n" : $_->{text}
-} grep { $_->{kind} ne 'text' } @blocks;
+    $_->{kind} eq 'text' ? wait_for_output($_)
+    : $_->{text} =~ /\A# (\S+\.py)\n/ ? "cat > $1 <<'END'\n$_->{text}END\n" : $_->{text}
+} @blocks;
 
 $script =~ s{python3 -m venv}{/usr/bin/python3 -m venv --without-pip --system-site-packages};
 $script =~ s{pip install\K}{ --no-index};

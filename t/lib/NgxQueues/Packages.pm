@@ -34,7 +34,7 @@ use NgxQueues::Seed 'seed';
 use NgxQueues::Wait;
 
 our @EXPORT_OK = qw/conda_python pypi_python relay_locations scenario script_ok unittest_ok
-                    @LANGUAGES @SCENARIO_FILES $PYTHON %PYTHON_ENV/;
+                    wait_for_output @LANGUAGES @SCENARIO_FILES $PYTHON %PYTHON_ENV/;
 
 my $top = $NgxQueues::Process::top;
 my $projects = 0;
@@ -95,6 +95,19 @@ sub script_ok {
     Test::More::is(reap($pid, 120, $out), 0, $name) or Test::More::diag(slurp($out));
 
     return slurp($out);
+}
+
+# Takes a page's block of output, and returns commands for script_ok. If the output is
+# from a background job, they wait for it, as a reader does before stopping that job.
+
+sub wait_for_output {
+    my ($block) = @_;
+
+    return '' if !$block->{after} || $block->{after}{text} !~ /&$/;
+
+    my $first_line = $block->{text} =~ s/\n.*//sr =~ s/'/'\\''/gr;
+
+    return "until grep -qF -e '$first_line' /proc/\$\$/fd/1; do sleep 0.05; done\n";
 }
 
 # Runs a module of t/packages/python.
