@@ -8,7 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Docs 'blocks';
-use NgxQueues::Packages qw/conda_python script_ok %PYTHON_ENV/;
+use NgxQueues::Packages qw/conda_python page_script script_ok %PYTHON_ENV/;
 use NgxQueues::Process 'temp_dir';
 use NgxQueues::Server;
 
@@ -19,13 +19,7 @@ my @blocks = blocks("$NgxQueues::Packages::PAGES/django.md");
 local %ENV = (%ENV, %PYTHON_ENV, PATH => "$bin:$ENV{PATH}", QUEUES_URL => $server->url,
               QUEUES_KEY => $server->key, QUEUES_PROJECT => 'o/p');
 
-# A program's first line names the file that it extends.
-
-my $script = join '', map {
-    $_->{text} =~ /\A# (\S+\.py)\n/ ? "cat >> $1 <<'END'\n$_->{text}END\n" : $_->{text}
-} grep { $_->{kind} ne 'text' } @blocks;
-
-my $output = script_ok('the commands work', temp_dir(), <<'END' . $script);
+my $output = script_ok('the commands work', temp_dir(), <<'END' . page_script('>>', @blocks));
 django-admin startproject shop .
 python manage.py startapp orders
 echo 'INSTALLED_APPS += ["orders"]' >> shop/settings.py

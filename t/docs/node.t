@@ -10,7 +10,7 @@ use Test::More;
 use NgxQueues::Docs 'blocks';
 use NgxQueues::Docs::Features 'shell_setup';
 use NgxQueues::Npm 'npm_install';
-use NgxQueues::Packages qw/script_ok wait_for_output/;
+use NgxQueues::Packages qw/page_script script_ok/;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Server;
 
@@ -19,25 +19,12 @@ my $server = NgxQueues::Server->new;
 my $home = temp_dir();
 my @blocks = blocks("$NgxQueues::Packages::PAGES/node.md");
 
-# A program's first line names its file.
-
-sub as_shell {
-    my ($block) = @_;
-
-    return wait_for_output($block) if $block->{kind} eq 'text';
-
-    my ($file) = $block->{text} =~ m{\A// (\S+)\n};
-
-    return "cat > $file <<'END'\n$block->{text}END\n" if $file;
-    return $block->{text};
-}
-
 mkdir "$home/run";
 spurt("$home/run/key", $server->key);
 spurt("$home/run/env", shell_setup() =~ s{http://127\.0\.0\.1:8080}{$server->url}er);
 symlink "$top/src", "$home/src";
 
-my $output = script_ok('the commands work', $home, join '', map { as_shell($_) } @blocks);
+my $output = script_ok('the commands work', $home, page_script('>', @blocks));
 
 like($output, qr/^\Q$_->{text}\E/m, "line $_->{line} shows their output")
     for grep { $_->{kind} eq 'text' } @blocks;

@@ -9,21 +9,16 @@ use Test::More;
 
 use NgxQueues::Docs 'blocks';
 use NgxQueues::Docs::Features 'shell_setup';
-use NgxQueues::Packages qw/script_ok wait_for_output/;
+use NgxQueues::Packages qw/page_script script_ok/;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Server;
 
 my $server = NgxQueues::Server->new(server => 'location /gone { return 410; } location /busy { return 429; }');
 my $home = temp_dir();
 my @blocks = blocks("$NgxQueues::Packages::PAGES/python.md");
+my $script = page_script('>', @blocks);
 
-# A program's first line names its file. Using Debian's pip saves the seconds that
-# it takes to install another.
-
-my $script = join '', map {
-    $_->{kind} eq 'text' ? wait_for_output($_)
-    : $_->{text} =~ /\A# (\S+\.py)\n/ ? "cat > $1 <<'END'\n$_->{text}END\n" : $_->{text}
-} @blocks;
+# Using Debian's pip saves the seconds that it takes to install another.
 
 $script =~ s{python3 -m venv}{/usr/bin/python3 -m venv --without-pip --system-site-packages};
 $script =~ s{pip install\K}{ --no-index};

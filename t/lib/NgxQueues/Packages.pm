@@ -33,8 +33,8 @@ use NgxQueues::Relay;
 use NgxQueues::Seed 'seed';
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/conda_python pypi_python relay_locations scenario script_ok unittest_ok
-                    wait_for_output @LANGUAGES @SCENARIO_FILES $PYTHON %PYTHON_ENV/;
+our @EXPORT_OK = qw/conda_python page_script pypi_python relay_locations scenario script_ok unittest_ok
+                    @LANGUAGES @SCENARIO_FILES $PYTHON %PYTHON_ENV/;
 
 my $top = $NgxQueues::Process::top;
 my $projects = 0;
@@ -97,8 +97,20 @@ sub script_ok {
     return slurp($out);
 }
 
-# Takes a page's block of output, and returns commands for script_ok. If the output is
-# from a background job, they wait for it, as a reader does before stopping that job.
+# Turns a page's blocks into a script for script_ok. A program's first line names its file,
+# which it replaces with the redirection ">", or extends with ">>".
+
+sub page_script {
+    my ($redirection, @blocks) = @_;
+
+    return join '', map {
+        $_->{kind} eq 'text' ? wait_for_output($_)
+        : $_->{text} =~ m{\A(?|// (\S+)|# (\S+\.py))\n} ? "cat $redirection $1 <<'END'\n$_->{text}END\n"
+        : $_->{text}
+    } @blocks;
+}
+
+# A reader waits for the output of a background job before stopping it.
 
 sub wait_for_output {
     my ($block) = @_;
