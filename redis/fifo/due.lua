@@ -213,7 +213,7 @@ end
 
 
 -- Returns the dead-letter queue if expired messages go there, and the cutoff, which
--- is 0 if that queue is damaged.
+-- is 0 if expiry is suspended.
 local function expiry_target(change, cutoff)
     if change.moves_expired == nil then
         change.moves_expired = Expiry.applies(change.p) or false

@@ -212,6 +212,15 @@ function Memory.free_memory(share, by_copy, exempt)
 end
 
 
+-- Whether stored data takes more than a share of maxmemory, in a Redis without a cache.
+function Memory.is_above(share)
+    local info = try('INFO', 'memory')
+    local limit = read_policy(info)
+
+    return cache_share == 0 and limit > 0 and (stored_bytes(info) or 0) > limit * share
+end
+
+
 -- Whether a reading of free memory was for another project than the call's.
 function Memory.is_other_project(reader)
     return reader ~= nil and reader ~= Context.limit

@@ -17,7 +17,7 @@ local MAX_ROWS = 100
 local NO_PUSH = { '', '', '', 0, 0, 0, 0, 0, '', 0, '', 0, '' }
 local UNREADABLE = { '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, unpack(NO_PUSH) }
 
-Lib.append(UNREADABLE, 0, 0, '', '', 0, 0, 0, 0, 0)
+Lib.append(UNREADABLE, 0, 0, -1, '', '', 0, 0, 0, 0, 0)
 
 
 local function push_columns(subscription, push)
@@ -39,7 +39,7 @@ local function status_row(plan, name)
     local row = Lib.append(Metrics.append_counts({ name }, queue), queue.sources)
 
     Lib.extend(row, subscription and push_columns(subscription, queue.push) or NO_PUSH)
-    Lib.append(row, QueueSize.queue_bytes(plan), Folders.queue_bytes(plan))
+    Lib.append(row, QueueSize.queue_bytes(plan), Folders.queue_bytes(plan), queue.expires_in)
 
     return Verdict.append(row, queue)
 end

@@ -190,7 +190,7 @@ function Facts.read(plan, queue, subscription)
     local options = Settings.options(packed_options)
 
     queue.id, queue.topic = plan.q, plan.sub and topic_name(plan) or ''
-    queue.now, queue.retention = floor(now / 1000), plan.ret / 1000
+    queue.now = floor(now / 1000)
     queue.is_fifo, queue.is_paused = plan.fifo, options.is_paused
     queue.is_held_by_rate = options.rate and RateLimit.is_holding(plan.root, plan.q)
     queue.has_group_limit = plan.fifo or options.max_per_group > 0

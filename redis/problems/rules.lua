@@ -298,7 +298,7 @@ local function dead_letters(queue)
     if queue.sources > 0 and queue.visible > 0 then
         return format('%s waiting. The oldest expires in %s.',
                       plural(queue.visible, 'message'),
-                      duration(queue.retention - queue.oldest_age)),
+                      duration(queue.expires_in)),
                'Read their reasons, fix the cause, and redrive them.'
     end
 end
@@ -377,8 +377,7 @@ end
 
 local function drains_at_its_rate(queue)
     return is_rate_limited(queue) and queue.grown < 0
-           and queue.oldest_age + queue.backlog * queue.grown_seconds / -queue.grown
-               < queue.retention
+           and queue.backlog * queue.grown_seconds / -queue.grown < queue.expires_in
 end
 
 

@@ -11,7 +11,7 @@ local Records, Totals = require('queue.records'), require('queue.totals')
 local Settings, Version = require('queue.settings'), require('backlog.version')
 local Folders = require('backlog.folders')
 local Audit, Waits = require('retries.audit'), require('retries.waits')
-local call, floor, max = redis.call, math.floor, math.max
+local call, max = redis.call, math.max
 
 
 -- How many messages of a queue are visible, in flight and delayed.  A FIFO
@@ -79,7 +79,7 @@ end
 
 
 -- Brings a queue up to now, and returns its totals with visible, in_flight,
--- delayed, retrying, oldest_age (seconds; -1: no message) and more (work may be left).
+-- delayed, retrying, the ages of Totals.set_ages() and more (work may be left).
 -- With more, they are estimates, and include expired messages that are still stored.
 function Count.of(queue, now)
     if Context.is_read_only then
@@ -114,19 +114,18 @@ function Count.of(queue, now)
         return estimate
     end
 
-    local counts, _, oldest_standard = Totals.totals(queue)
+    local counts, _, first_sent, waiting_since = Totals.totals(queue)
 
-    oldest = oldest or oldest_standard
     counts.visible, counts.in_flight, counts.delayed = Count.counts(queue, now)
     counts.retrying = Waits.count(queue, now, counts.in_flight)
-    counts.oldest_age = oldest and max(0, floor((now - oldest) / 1000)) or -1
+    Totals.set_ages(counts, queue, now, oldest or first_sent, oldest or waiting_since)
 
     return counts
 end
 
 
 -- Returns the records QUEUE and COUNTS, and the result of Count.of().
--- oldest is in seconds, or -1 without messages.  sources counts the queues that
+-- oldest and expires_in are those of Totals.set_ages().  sources counts the queues that
 -- have it as their dead-letter queue.  Totals count from its creation or purge.
 -- bytes is its approximate memory: see lib/size.lua, also for the cost.
 -- disk_bytes is the size of the folders that it holds.  retrying is the part of
@@ -150,5 +149,5 @@ function Count.reply(root, p, s)
                       counts.delayed, counts.oldest_age, counts.sources,
                       counts.sent, counts.acknowledged, counts.expired,
                       counts.dead_lettered, QueueSize.queue_bytes(p),
-                      counts.retrying, counts.failed_attempts), counts
+                      counts.retrying, counts.failed_attempts, counts.expires_in), counts
 end

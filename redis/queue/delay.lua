@@ -30,7 +30,7 @@ local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
 
 local DUE_TIME = '@'
 local MARGIN = 60           -- seconds that remain for delivery
-local ADVISED_MARGIN = 345600   -- seconds: the default retention
+local ADVISED_MARGIN = 345600   -- seconds
 local MAX_RETENTION = 34560000  -- seconds
 local SHORT_DELAY = 900     -- seconds
 local SAMPLE = 50           -- received messages read from each end of an index

@@ -25,7 +25,7 @@ end
 
 
 -- When the first message of a group was sent, or nothing.
-local function first_sent(plan, name)
+local function head_sent(plan, name)
     local group = Fifo.read_group(plan, name)
     local received = group and group.received and call('HGET', plan.d, group.gid)
 
@@ -52,7 +52,7 @@ local function oldest_fifo(plan)
         local rank = Context.is_read_only and Lib.text(index - 1) or '0'
         local name, score = unpack(call('ZRANGE', plan.x, rank, rank,
                                         'WITHSCORES'))
-        local sent = name and first_sent(plan, name)
+        local sent = name and head_sent(plan, name)
 
         if not sent or (index > 1 and Context.spent()) then
             return oldest
@@ -90,16 +90,17 @@ end
 
 -- Returns the same fields as Count.of().
 function Estimate.counts(plan, now)
-    local counts, stored, oldest = Totals.totals(plan)
+    local counts, stored, first_sent, waiting_since = Totals.totals(plan)
 
     counts.visible, counts.in_flight, counts.delayed, counts.retrying
         = Estimate.states(plan, now, stored)
 
     if plan.fifo then
-        oldest = oldest_fifo(plan)
+        first_sent = oldest_fifo(plan)
+        waiting_since = first_sent
     end
 
-    counts.oldest_age = oldest and max(0, floor((now - oldest) / 1000)) or -1
+    Totals.set_ages(counts, plan, now, first_sent, waiting_since)
 
     return counts
 end

@@ -87,7 +87,9 @@ local function sweep_stream(p, stream, prefix, now, left, cur, gone)
         end
 
         if ids[1] then
-            local target = gone.moves and Expiry.target(p)
+            local target = gone.moves and (gone.target or Expiry.target(p))
+
+            gone.target = target
 
             if gone.moves and not target then
                 gone.skipped = nil

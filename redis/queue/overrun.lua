@@ -62,6 +62,7 @@ end
 -- Whether readers must treat a stored message as gone.
 function Overrun.has_expired(queue, id)
     return is_past_retention(queue, id) and not Overrun.may_finish(queue, id)
+           and not Expiry.waits_for_memory(queue)
 end
 
 

@@ -87,8 +87,8 @@ end
 
 
 -- Returns the counts sent, acknowledged, expired, dead_lettered, dropped and
--- failed_attempts; how many messages the queue holds; and the time from which the
--- age of a standard queue's oldest message counts, or nothing.
+-- failed_attempts; and how many messages the queue holds.  For a standard queue with
+-- messages, also returns the arguments of Totals.set_ages().
 function Totals.totals(p)
     local expired, dead_lettered, dropped, redriven, added, held, scheduled, failed
         = unpack(call('HMGET', p.hot, 'ex', 'dl', 'dropped', 'rd', 'in', 'n',
@@ -97,7 +97,7 @@ function Totals.totals(p)
                      dead_lettered = tonumber(dead_lettered or 0),
                      dropped = tonumber(dropped or 0),
                      failed_attempts = tonumber(failed) or 0 }
-    local oldest
+    local first_sent, waiting_since
 
     if p.fifo then
         totals.sent, held = tonumber(added or held), tonumber(held)
@@ -106,13 +106,26 @@ function Totals.totals(p)
         local z, z_came, z_first = stream(p.z)
 
         totals.sent, held = m_came and z_came and m_came + z_came or 0, m + z
-        z_first = z_first and Delay.waiting_since(p, scheduled, z, z_first)
-        oldest = Lib.earlier(m_first, z_first)
+        first_sent = Lib.earlier(m_first, z_first)
+        waiting_since = Lib.earlier(m_first,
+                                    z_first and Delay.waiting_since(p, scheduled, z, z_first))
     end
 
     totals.acknowledged = max(0, totals.sent - held - totals.expired
                                  - totals.dead_lettered - totals.dropped
                                  - tonumber(redriven or 0))
 
-    return totals, held, oldest
+    return totals, held, first_sent, waiting_since
+end
+
+
+-- Sets oldest_age and expires_in of counts, in seconds, or to -1 if there is no such
+-- message.  A scheduled message expires by its send time, but has no age before it is due.
+function Totals.set_ages(counts, queue, now, first_sent, waiting_since)
+    local function age(time)
+        return max(0, floor((now - time) / 1000))
+    end
+
+    counts.oldest_age = waiting_since and age(waiting_since) or -1
+    counts.expires_in = first_sent and max(0, queue.ret / 1000 - age(first_sent)) or -1
 end

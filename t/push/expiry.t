@@ -42,6 +42,7 @@ sub start_case {
     my $dead = NgxQueues::PackedQueue->new(@common, retentionSeconds => 1_209_600,
                                            $kind eq 'fifo' ? (kind => 'fifo') : ());
     my $queue = NgxQueues::PackedQueue->new(@common, @{ $kinds{$kind} },
+        retentionSeconds => 345_600,
         redrivePolicy => { deadLetterQueueId => $dead->name, maxReceiveCount => 10 });
     my $hook = $push->subscribe(
         queue => $queue, format => 'raw', @{ $endpoints{$error}{subscription} || [] },

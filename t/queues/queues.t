@@ -19,7 +19,7 @@ sub queue {
     my ($name, %is) = @_;
 
     my %default = (visibilityTimeoutSeconds => 30, receiveWaitSeconds => 0,
-                   retentionSeconds => 345600, delaySeconds => 0,
+                   retentionSeconds => 34560000, delaySeconds => 0,
                    maxMessageBytes => 262144, maxBacklog => 0,
                    deduplicationWindowSeconds => 0, finishedRetentionSeconds => 0);
     my $counts = delete $is{counts};

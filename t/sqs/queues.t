@@ -75,7 +75,7 @@ sub attributes {
         VisibilityTimeout => 30, MaximumMessageSize => 2**20,
         MessageRetentionPeriod => 345_600, ReceiveMessageWaitTimeSeconds => 0,
         SqsManagedSseEnabled => 'false',
-        (map { @$_{qw/sqs sqs_default/} } grep { $_->{sqs_default} } extra_settings()),
+        (map { @$_{qw/sqs sqs_default/} } grep { $_->{sqs} && $_->{sqs_default} } extra_settings()),
         map { ("ApproximateNumberOfMessages$_" => 0) } '', qw/NotVisible Delayed/,
     }, 'defaults');
     is_deeply($sqs->call(GetQueueAttributes => @queue), {}, 'no names');

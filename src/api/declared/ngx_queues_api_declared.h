@@ -104,6 +104,12 @@ ngx_queues_api_declared_t *ngx_queues_api_declared_find(
 ngx_queues_api_queue_members_t  ngx_queues_api_declared_write;
 ngx_queues_api_is_archive_t     ngx_queues_api_declared_is_archive;
 
+/* The retention of a new queue without "retention=", and all of its settings. */
+int64_t ngx_queues_api_declared_default_retention(
+    ngx_queues_api_declared_t *declared);
+ngx_queues_store_settings_t ngx_queues_api_declared_initial(
+    ngx_queues_api_declared_t *declared);
+
 void ngx_queues_api_declared_start(ngx_cycle_t *cycle,
     ngx_queues_conf_main_t *qmcf);
 

@@ -75,8 +75,11 @@ ngx_queues_api_tracked_default(ngx_queues_api_declared_t *declared,
     const ngx_queues_api_tracked_t *param)
 {
     if (ngx_queues_api_tracked_is(param, settings.on_expiry)) {
-        return (declared->settings.retry.len || declared->target.retry.len)
-               ? NGX_QUEUES_ON_EXPIRY_DEAD_LETTER : NGX_QUEUES_ON_EXPIRY_DELETE;
+        return NGX_QUEUES_ON_EXPIRY_DEAD_LETTER;
+    }
+
+    if (ngx_queues_api_tracked_is(param, settings.retention)) {
+        return ngx_queues_api_declared_default_retention(declared);
     }
 
     return param->type == NGX_QUEUES_SETTING_TEXT ? -1 : param->initial;
@@ -119,7 +122,7 @@ ngx_queues_api_removed_describe(u_char *buf, ngx_queues_api_declared_t *declared
 
     if (ngx_queues_api_tracked_is(param, settings.on_expiry)) {
         name = "on_expiry";
-        value = initial == NGX_QUEUES_ON_EXPIRY_DELETE ? "delete" : "dead_letter";
+        value = "dead_letter";
 
     } else if (param->type != NGX_QUEUES_SETTING_INT) {
         value = initial > 0 ? "on" : "off";
@@ -146,6 +149,7 @@ ngx_queues_api_removed_describe(u_char *buf, ngx_queues_api_declared_t *declared
     } else {
         p = ngx_slprintf(p, last, "write \"%s=%s\" and reload%s)", name, value,
                          ngx_strcmp(name, "retention") == 0
+                         && initial < NGX_QUEUES_STORE_RETENTION_MAX
                          ? ", which deletes messages older than that"
                          : ngx_strcmp(name, "finished_retention") == 0
                          ? ", which deletes the finished jobs" : "");

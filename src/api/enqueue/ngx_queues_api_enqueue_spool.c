@@ -32,9 +32,9 @@ ngx_uint_t
 ngx_queues_api_enqueue_fits(ngx_queues_api_enqueue_t *conf,
     ngx_queues_store_send_t *message)
 {
-    ngx_queues_store_settings_t  settings = conf->declared->settings;
+    ngx_queues_store_settings_t  settings;
 
-    ngx_queues_store_settings_complete(&settings, 0);
+    settings = ngx_queues_api_declared_initial(conf->declared);
 
     return (int64_t) message->length <= settings.max_bytes
            && (message->delay.kind == NGX_QUEUES_DELAY_DEFAULT

@@ -55,6 +55,12 @@ ngx_queues_api_pubsub_write_counts(ngx_queues_json_t *out,
     ngx_queues_json_int(out, "delayed", status->counts.delayed);
     ngx_queues_json_int(out, "oldestMessageAgeSeconds",
                         ngx_max(status->counts.oldest, 0));
+
+    if (status->counts.expires_in >= 0) {
+        ngx_queues_json_int(out, "nextExpiryInSeconds",
+                            status->counts.expires_in);
+    }
+
     ngx_queues_json_uint(out, "approximateBytes", status->counts.bytes);
     ngx_queues_json_end_object(out);
 

@@ -345,6 +345,11 @@ ngx_queues_api_counts_write(ngx_queues_json_t *out,
     ngx_queues_json_int(out, "deadLetterSource", counts->sources);
     ngx_queues_json_int(out, "oldestMessageAgeSeconds",
                         ngx_max(counts->oldest, 0));
+
+    if (counts->expires_in >= 0) {
+        ngx_queues_json_int(out, "nextExpiryInSeconds", counts->expires_in);
+    }
+
     ngx_queues_json_uint(out, "approximateBytes", counts->bytes);
     ngx_queues_json_uint(out, "approximateDiskBytes", counts->disk_bytes);
     ngx_queues_json_end_object(out);

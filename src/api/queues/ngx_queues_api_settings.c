@@ -149,6 +149,8 @@ ngx_queues_api_read_policy(ngx_queues_api_input_t *in, void *member)
     };
 
     if (in->value.type == NGX_QUEUES_BASE_JSON_OBJECT) {
+        settings->sqs_expiry = 0;
+
         return ngx_queues_api_read(in, fields, settings);
     }
 

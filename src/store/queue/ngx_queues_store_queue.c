@@ -317,6 +317,7 @@ const ngx_queues_column_t  ngx_queues_store_counted_columns[] = {
     ngx_queues_column(ngx_queues_store_counted_t, counts.bytes, UINT),
     ngx_queues_column(ngx_queues_store_counted_t, counts.retrying, INT),
     ngx_queues_column(ngx_queues_store_counted_t, totals.failed_attempts, UINT),
+    ngx_queues_column(ngx_queues_store_counted_t, counts.expires_in, INT),
     ngx_queues_null_column
 };
 

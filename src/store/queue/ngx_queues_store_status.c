@@ -47,6 +47,7 @@ const ngx_queues_column_t  ngx_queues_store_status_columns[] = {
     ngx_queues_column(ngx_queues_store_status_t, push.paused_by, TEXT),
     ngx_queues_column(ngx_queues_store_status_t, counts.bytes, UINT),
     ngx_queues_column(ngx_queues_store_status_t, counts.disk_bytes, UINT),
+    ngx_queues_column(ngx_queues_store_status_t, counts.expires_in, INT),
     ngx_queues_column_struct(ngx_queues_store_status_t, verdict,
                              ngx_queues_store_verdict_columns),
     ngx_queues_null_column

@@ -106,7 +106,8 @@ sub all_arrive {
 sub effect { return named('queue_get', "q$queue")->{dead_letters_on_expiry} }
 
 for_each_kind 'the effect' => sub {
-    for ([ 1, oe => 1 ], [ 0, oe => 0 ], [ 1, oe => 0, rp => '5' ],
+    for ([ 1, oe => 1 ], [ 1, oe => 0 ], [ 0, oe => 2 ], [ 1, oe => 1, se => 1 ],
+         [ 0, oe => 0, se => 1 ], [ 1, oe => 0, se => 1, rp => '5' ],
          [ 0, oe => 2, rp => '5' ], [ 0, oe => 1, rp => '5', dlq => '', mrc => 0 ])
     {
         my ($moves, %settings) = @$_;

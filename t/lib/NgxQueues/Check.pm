@@ -212,7 +212,7 @@ sub _queue {
 
     # a moment that passes between the reads looks like a fault: look again
     for (1 .. 5) {
-        my ($count, $retrying);
+        my ($count, $retrying, $expires_in);
         my $began = _now($r);
 
         for (1 .. ($library ? 1000 : 0)) {
@@ -222,7 +222,7 @@ sub _queue {
                               "q$q");
             return "$root: $q: queue_count: $count" if ref $count ne 'ARRAY';
 
-            $retrying = _take_retrying($count);
+            ($retrying, undef, $expires_in) = _take_last_counts($count);
 
             # later columns lie between the 14 fixed ones and the 11 counts
             splice @$count, 14, -11;
@@ -240,7 +240,7 @@ sub _queue {
         my $now = _now($r);
         my %c = (now => $now, live => $now - $ret * 1000, count => $count,
                  began => $began, root => $root, q => $q, gen => $gen,
-                 fifo => $fifo, h => \%h);
+                 fifo => $fifo, h => \%h, expires_in => $expires_in);
 
         @p = $fifo ? NgxQueues::CheckFifo::generation($r, \%c)
                    : _generation($r, \%c);
@@ -256,15 +256,15 @@ sub _queue {
 }
 
 
-# Removes the verdict and the two counts before it from a reply of queue_count, and
-# returns that of the waiting retries.
-sub _take_retrying {
+# Removes the verdict and the three counts before it from a reply of queue_count, and
+# returns those first.
+sub _take_last_counts {
     my ($count) = @_;
 
     # The verdict starts with the queue's id.  Its length and the number of settings vary.
     my ($verdict) = grep { ($count->[$_] // '') eq $count->[0] } 39 .. $#$count;
 
-    return $verdict && (splice @$count, $verdict - 2)[0];
+    return $verdict ? splice @$count, $verdict - 3 : ();
 }
 
 
@@ -324,14 +324,18 @@ sub _agenda {
         my ($least, $age) = map { $_ > 0 ? int($_ / 1000) : 0 }
                             map { $_ - $c->{oldest} } @$c{qw(began now)};
 
+        push @p, "the oldest message is of $age s, and expires in $c->{expires_in} of $ret s"
+            if $c->{count} && ($c->{expires_in} < $ret - $age
+                               || $c->{expires_in} > ($least < $ret ? $ret - $least : 0) + 1);
+
         # scheduled messages count from a later time, or not at all
         $least = -1 if $h->{sc} && $h->{sc} =~ s/ .*//r >= $c->{oldest};
         push @p, "the oldest message is of $age s, told as $c->{count}[18]"
             if $c->{count}
                && ($age < $c->{count}[18] || $least > $c->{count}[18] + 1);
 
-    } elsif ($c->{count} && $c->{count}[18] != -1) {
-        push @p, "no message, told as of $c->{count}[18] s";
+    } elsif ($c->{count} && "$c->{count}[18] $c->{expires_in}" ne '-1 -1') {
+        push @p, "no message, but the age $c->{count}[18] and the expiry $c->{expires_in}";
     }
 
     # REVISIT of maintain.lua, which applies to standard queues
