@@ -6,7 +6,7 @@
 const SETTINGS = [
   ["visibilityTimeoutSeconds", "Visibility timeout", "seconds", "30", "How long a received message stays hidden: 0 to 43,200."],
   ["receiveWaitSeconds", "Receive wait time", "seconds", "0", "How long a long poll waits for a message: 0 to 20."],
-  ["retentionSeconds", "Retention", "seconds", "345600", "How long a message is kept, such as 14d. In seconds: 60 to 34,560,000."],
+  ["retentionSeconds", "Retention", "seconds", "34560000", "How long a message is kept, such as 14d. In seconds: 60 to 34,560,000."],
   ["delaySeconds", "Delay", "seconds", "0", "How long a new message is hidden: 0 to 900."],
   ["maxMessageBytes", "Max message size", "bytes", "262144", "1,024 to 1,048,576."],
   ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000."],
@@ -24,6 +24,9 @@ const JOB_SETTINGS = ["finishedRetentionSeconds", "finishedBodies", "priorities"
 
 const IGNORED_DELAYS = "Push deliveries ignore the queue's retry delays. To change theirs, edit the subscription."
 const IGNORED_RATE = "Push deliveries ignore the queue's rate limit. To limit them, edit the subscription."
+
+// An unset onExpiry can mean either: a queue that SQS created deletes.
+const onExpiryOf = (queue) => (queue?.redrivePolicy && !queue.deadLettersOnExpiry ? "delete" : "deadLetter")
 
 // the fields of a form; queue is null for a new one
 
@@ -57,8 +60,8 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
     type: "number", value: String(queue?.redrivePolicy?.maxReceiveCount ?? 5), hint: "1 to 1,000.",
   })
   const onExpiry = field("redrivePolicy.onExpiry", "On expiry", {
-    wide: true, value: queue?.redrivePolicy?.onExpiry ?? "", hint: "What happens to a message when its retention ends. Needs a dead-letter queue.",
-    options: [["", "Dead-letter if the queue or its subscription has a retry policy"], ["deadLetter", "Dead-letter"], ["delete", "Delete"]],
+    wide: true, value: onExpiryOf(queue), hint: "What happens to a message when its retention ends. Needs a dead-letter queue.",
+    options: [["deadLetter", "Dead-letter"], ["delete", "Delete"]],
   })
 
   const fifo = () => (queue ? queue.kind : kind.input.value) === "fifo"
@@ -94,7 +97,7 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
         values.retryPolicy = delays.text ? { delaysSeconds: readDelays(delays.text) } : null
       }
       if (JSON.stringify(limit.value()) !== JSON.stringify(queue?.rateLimit ?? null)) values.rateLimit = limit.value()
-      if (dead.text) values.redrivePolicy = { deadLetterQueueId: dead.text, maxReceiveCount: receives.number, onExpiry: onExpiry.input.value || undefined }
+      if (dead.text) values.redrivePolicy = { deadLetterQueueId: dead.text, maxReceiveCount: receives.number, onExpiry: onExpiry.input.value }
       else if (queue) values.redrivePolicy = null
       return values
     },
@@ -127,7 +130,7 @@ async function editQueue({ queue, deadLetterName, subscription }, done) {
       const policy = values.redrivePolicy
       if (policy === null && !queue.redrivePolicy) delete values.redrivePolicy
       if (policy && policy.deadLetterQueueId === deadLetterName && policy.maxReceiveCount === queue.redrivePolicy?.maxReceiveCount
-        && policy.onExpiry === queue.redrivePolicy.onExpiry) {
+        && policy.onExpiry === onExpiryOf(queue)) {
         delete values.redrivePolicy
       }
       if (values.retentionSeconds < queue.retentionSeconds) {

@@ -16,17 +16,24 @@ function purge(page) {
   })
 }
 
+// The server rejects a retention that is too short for a longer delay.
+const UNPROTECTED_DELAY_SECONDS = 900
+
 /**
  * A shorter retention applies to stored messages, so it can need the same confirmation as a purge.
  * If the user cancels, this throws an error for the field of the settings dialog, which stays open.
  * @param {string} name of the queue or subscription
- * @param {{ counts: Counts }} current
+ * @param {{ retentionSeconds: number, counts: Counts }} current
  * @param {string} fieldName
  * @param {number} seconds the new retention
  */
-async function confirmRetention(name, { counts: { oldestMessageAgeSeconds: age } }, fieldName, seconds) {
-  if (age < seconds) return
-  await confirmShortening(name, fieldName, `All messages older than ${duration(seconds)} expire immediately. The oldest is ${duration(age)} old.`)
+async function confirmRetention(name, { retentionSeconds, counts: { nextExpiryInSeconds = retentionSeconds, delayed } }, fieldName, seconds) {
+  const age = retentionSeconds - nextExpiryInSeconds
+  if (age >= seconds) {
+    await confirmShortening(name, fieldName, `All messages older than ${duration(seconds)} expire immediately. The oldest is ${duration(age)} old.`)
+  } else if (delayed && seconds <= UNPROTECTED_DELAY_SECONDS) {
+    await confirmShortening(name, fieldName, "Delayed messages may expire before they are due.")
+  }
 }
 
 /** @type {(name: string, fieldName: string, loss: string) => Promise<void>} */

@@ -97,8 +97,9 @@ function subSettings(page) {
 
 async function editSub(page) {
   editSettings("subscription", page.id, await subFields(page.sub), page.changed, async ({ messageRetentionDuration: wanted = DEFAULT_SUB_RETENTION }) => {
-    if (secondsOf(wanted) >= secondsOf(page.sub.messageRetentionDuration)) return
-    await confirmRetention(page.id, await getCounts(page.id), "messageRetentionDuration", secondsOf(wanted))
+    const retentionSeconds = secondsOf(page.sub.messageRetentionDuration)
+    if (secondsOf(wanted) >= retentionSeconds) return
+    await confirmRetention(page.id, { ...await getCounts(page.id), retentionSeconds }, "messageRetentionDuration", secondsOf(wanted))
   })
 }
 

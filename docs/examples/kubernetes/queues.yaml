@@ -19,9 +19,8 @@ data:
     set_real_ip_from 10.0.0.0/8;    # replace with the addresses of your ingress controller
     real_ip_header   X-Forwarded-For;
 
-    queues_queue acme/shop/failed retention=14d;
     # The handlers of the workers set the attempts and the retry delays.
-    queues_queue acme/shop/orders max_receives=1000 on_expiry=dead_letter dead_letter=failed;
+    queues_queue acme/shop/orders max_receives=1000 dead_letter=failed;
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
