@@ -15,9 +15,10 @@ my $DAY = 86_400;
 my $sources = <<'END' =~ s/(.+)/queues_queue acme\/shop\/$1 max_receives=1;/gr;
 jobs dead_letter=dead
 ordered fifo dead_letter=ordered-dead
-first retention=20d dead_letter=shared
-second retention=30d dead_letter=shared
+first retention=40d dead_letter=shared
+second retention=50d dead_letter=shared
 third dead_letter=shared
+fourth retention=400d dead_letter=shared
 reusing dead_letter=existing
 mismatched fifo dead_letter=standard
 END
@@ -35,8 +36,8 @@ $server->client->post(project . '/queues', { name => $_, retentionSeconds => $DA
     for qw/existing standard/;
 redeclare($server, $sources);
 
-for ([jobs => 'dead', 'standard', 14 * $DAY], [ordered => 'ordered-dead', 'fifo', 14 * $DAY],
-     [first => 'shared', 'standard', 30 * $DAY], [reusing => 'existing', 'standard', $DAY])
+for ([jobs => 'dead', 'standard', 30 * $DAY], [ordered => 'ordered-dead', 'fifo', 30 * $DAY],
+     [first => 'shared', 'standard', 50 * $DAY], [reusing => 'existing', 'standard', $DAY])
 {
     my ($source, @expected) = @$_;
 
@@ -53,7 +54,7 @@ my $id = dead_letter_queue('jobs')->{queueId};
 redeclare($server, "$sources queues_queue acme/shop/dead max_backlog=7;");
 wait_for { dead_letter_queue('jobs')->{maxBacklog} };
 is_deeply([@{ dead_letter_queue('jobs') }{qw/queueId maxBacklog retentionSeconds/}],
-          [$id // 'an id', 7, 14 * $DAY], 'a later declaration keeps the queue and its retention');
+          [$id // 'an id', 7, 30 * $DAY], 'a later declaration keeps the queue and its retention');
 
 $server->redis->command('FLUSHALL');
 is(dead_letter_queue('ordered')->{name}, 'ordered-dead', 'it is created again after a data loss');

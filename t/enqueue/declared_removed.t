@@ -16,14 +16,15 @@ use NgxQueues::Wait;
 # A queue's name => [the removed parameters, those that stay, the advice].
 my %cases = (
     backlog => ['max_backlog=5', '', 'max_backlog=0'],
-    retention => ['retention=14d', '', 'retention=4d'],
+    retention => ['retention=14d', '', 'retention=400d'],
+    archive => ['retention=14d', '', 'retention=4d'],
     delay => ['delay=5s', '', 'delay=0'],
     size => ['max_message_size=1k', '', 'max_message_size=262144'],
     content => ['content_deduplication=on', 'fifo', 'content_deduplication=off'],
     groups => ['max_in_flight_per_group=2', '', 'fair_groups=off max_in_flight_per_group=0'],
     rate => ['receive_rate=5/s', '', 'receive_rate=off'],
     retry => ['retry=5s', '', 'retry=off'],
-    expiry => ['on_expiry=dead_letter', 'dead_letter=dead max_receives=2', 'on_expiry=delete'],
+    expiry => ['on_expiry=delete', 'dead_letter=dead max_receives=2', 'on_expiry=dead_letter'],
     kept => ['on_expiry=delete', 'retry=1s dead_letter=dead max_receives=2',
              'on_expiry=dead_letter'],
     target => ['push_timeout=5s batch_size=2 max_concurrency=3 retry=5s push_rate=1/s', 'push=app',
@@ -31,7 +32,7 @@ my %cases = (
     pushed => ['push=app batch_size=2', '', 'queuectl subscriptions delete -p acme/shop pushed'],
     failing => ['dead_letter=dead max_receives=2 on_expiry=dead_letter', '',
                 'queuectl queues update --no-dead-letter-queue -p acme/shop failing'],
-    defaults => ['retention=4d retry=off max_backlog=0', '', ''],
+    defaults => ['retention=400d retry=off max_backlog=0', '', ''],
     updated => ['max_backlog=5', '', ''],
 );
 my @names = sort keys %cases;
@@ -43,7 +44,9 @@ sub directives {
                         @names;
 }
 
-my $server = NgxQueues::Server->new(workers => 2, server => targets(app => 'return 204;'),
+my $locations = targets(app => 'return 204;')
+                . 'location = /in { queues_enqueue acme/shop/backlog copy=archive; }';
+my $server = NgxQueues::Server->new(workers => 2, server => $locations,
                                     http => directives(map { $_ => $cases{$_}[0] } @names));
 my $cli = NgxQueues::Cli->new(server => $server);
 
@@ -68,14 +71,15 @@ $server->start;
 wait_for { !grep { advice($_) ne $cases{$_}[2] } @names };
 is(advice($_), $cases{$_}[2], "after a restart, the log's advice for $_") for @names;
 like($server->error_log, qr/"retention=4d" and reload, which deletes messages older than that/,
-     'the advice for a retention has a warning');
+     "the advice for an archive's retention has a warning");
+like($server->error_log, qr/"retention=400d" and reload\)/, 'that for the longest has none');
 is(queue($server->client, 'retention')->{retentionSeconds}, 14 * 86_400, 'nothing is reset');
 
 my $finding = removed_parameters($server);
 my $named = () = $finding =~ /no longer sets/g;
 my ($omitted) = $finding =~ /; the error log has (\d+) more: .* its setting\z/;
 
-is($named + $omitted, 18, 'a long finding counts the parameters that it omits');
+is($named + $omitted, 19, 'a long finding counts the parameters that it omits');
 
 redeclare($server, directives(map { $_ => $cases{$_}[2] } grep { $cases{$_}[2] =~ /=/ } @names));
 wait_for { removed_parameters($server) =~ /no longer.*no longer/ };

@@ -52,7 +52,11 @@ for my $ordered (0, 1) {
         is(told($sub), '4/0/0 5/1/0/0/0', 'given back');
         is(told($sub), '4/0/0 5/1/0/0/0', 'asking changes nothing');
         wait_for { $p->counts($sub)->{json}{counts}{oldestMessageAgeSeconds} >= 1 };
-        ok($p->counts($sub)->{json}{counts}{oldestMessageAgeSeconds} >= 1, 'the oldest one');
+
+        my ($age, $left) = @{ $p->counts($sub)->{json}{counts} }{qw/oldestMessageAgeSeconds nextExpiryInSeconds/};
+
+        ok($age >= 1, 'the oldest one');
+        is($age + $left, 7 * 86_400, 'expires at the end of the retention');
         $p->modify($sub, 0, $p->pull($sub, 5));
         is(scalar $p->pull($sub, 5), 2, 'what was tried twice is gone');
         comes($sub, '0/2/0 5/1/0/0/2', 'and counted as dropped');

@@ -29,7 +29,7 @@ __DATA__
 [201, 201, 201]
 --- response_body_like eval
 [('"finishedRetentionSeconds":0,.*"priorities":false') x 2,
- '"retentionSeconds":345600,.*"finishedRetentionSeconds":2592000,.*"fairGroups":false,.*"priorities":true']
+ '"retentionSeconds":34560000,.*"finishedRetentionSeconds":2592000,.*"fairGroups":false,.*"priorities":true']
 
 === invalid settings
 --- request eval
@@ -130,3 +130,14 @@ my $send = main::post('/jobs/messages', '"body":"b","priority":9,"key":"k","ifEx
 [(400) x 5]
 --- response_body_like eval
 [map { main::invalid('entries[0].progress', $_) } ('0 to 100') x 3, ('cannot be combined') x 2]
+
+=== the next expiry counts from the send, and an empty queue has none
+--- request eval
+[main::post('', '"name":"later","retentionSeconds":7200'), "GET $::queues/later",
+ main::post('/later/messages', '"body":"a","delaySeconds":3600'), "GET $::queues/later",
+ "GET $::queues?view=full&prefix=later"]
+--- error_code eval
+[201, 200, 201, 200, 200]
+--- response_body_like eval
+['"name":"later"', '"oldestMessageAgeSeconds":0,"approximateBytes"', 'messageId',
+ ('"oldestMessageAgeSeconds":0,"nextExpiryInSeconds":7(200|1\d\d),') x 2]

@@ -45,7 +45,7 @@ is(update(retryPolicy => { delaysSeconds => [5] }), 'none, deletes',
 is(update(redrivePolicy => \%policy), 'unset, moves', 'with a retry policy');
 is(update(redrivePolicy => { %policy, onExpiry => 'delete' }), 'delete, deletes', 'delete');
 is(update(retryPolicy => undef), 'delete, deletes', 'another update keeps it');
-is(update(redrivePolicy => \%policy), 'unset, deletes', 'a new policy resets it');
+is(update(redrivePolicy => \%policy), 'unset, moves', 'a new policy resets it');
 is(update(redrivePolicy => { %policy, onExpiry => 'deadLetter' }), 'deadLetter, moves',
    'deadLetter');
 
@@ -76,7 +76,7 @@ ok(!exists $sqs->attributes(QueueUrl => $url)->{''}, 'not even without a name');
 is(set_by_sqs(''), 'none, deletes', 'it has no effect while SQS has removed the policy');
 is(set_by_sqs($redrive), 'deadLetter, moves', 'and returns with the policy');
 is(update(redrivePolicy => undef), 'none, deletes', 'the Queues API removes the policy');
-is(set_by_sqs($redrive), 'unset, deletes', 'with the setting');
+is(set_by_sqs($redrive), 'unset, moves', 'with the setting');
 
 my $cli = NgxQueues::Cli->new(server => $server);
 my @flags = qw/--dead-letter-queue failed --max-receive-count 2/;

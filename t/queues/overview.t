@@ -62,7 +62,7 @@ is(scalar @listed, 6, 'all queues are listed');
 for my $listed (@listed) {
     my $got = $server->client->get("$queues/$listed->{name}")->{json};
 
-    delete $_->{counts}{oldestMessageAgeSeconds} for $listed, $got;
+    delete @{ $_->{counts} }{qw/oldestMessageAgeSeconds nextExpiryInSeconds/} for $listed, $got;
     is_deeply({ %$listed, schedules => [] }, { %$got, subscription => undef },
               "$got->{name} is as in Get");
 }

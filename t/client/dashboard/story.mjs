@@ -48,7 +48,6 @@ export async function story(t) {
   t.is(await page.evaluate(() => document.activeElement.labels[0].textContent), "Dead-letter queue", "the API's error is at its field, and has the focus")
   await dialog(page).getByLabel("Dead-letter queue").fill("orders-dead")
   await dialog(page).getByLabel("Max receive count").fill("2")
-  await dialog(page).getByLabel("On expiry").selectOption("deadLetter")
   await inDialog(page, "Create queue").click()
   await heading("orders").waitFor()
   await page.getByText("orders-dead", { exact: true }).waitFor()

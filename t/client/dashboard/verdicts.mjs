@@ -153,4 +153,23 @@ export async function retention(t) {
   }
   const { receivedMessages = [] } = await t.pubsub("POST", "/subscriptions/billing:pull", { maxMessages: 1, returnImmediately: true })
   t.is([await visible(t, "jobs"), receivedMessages], [0, []], "the messages have expired, as announced")
+
+  for (const [name, delaySeconds, waited, retention, warning] of [
+    ["scheduled", 3000, 3010, "600", "The oldest is 50 min"],
+    ["delayed", 900, 0, "60", "Delayed messages may expire before they are due."],
+  ]) {
+    await t.api("POST", "/queues", { name, retentionSeconds: 7200 })
+    await t.api("POST", `/queues/${name}/messages`, { body: "a", delaySeconds })
+    t.advance(waited)
+    await t.visit(page, queue(t, name).href)
+    await page.getByRole("heading", { level: 1, name }).waitFor()
+    if (waited) await page.getByText(/The oldest expires in 1 h 9 min/).waitFor()
+    await enter(retention)
+    await question.getByText(warning).waitFor()
+    await press(question, "Cancel")
+    await dialog(page).getByText("Nothing was saved.").waitFor()
+    t.is((await t.api("GET", `/queues/${name}`)).retentionSeconds, 7200, `a ${name} message needs the question too`)
+    await press(dialog(page), "Cancel")
+    await closed()
+  }
 }
