@@ -174,8 +174,12 @@ sub check_views {
         for my $view (map { ref eq 'HASH' ? ($_, @{ $_->{queues} // [] }) : () } @pair) {
             next if ref $view ne 'HASH';
 
-            # A node that starts applies the settings of its declared queues.
-            delete $view->{updatedAt} if $is_declared{ $view->{name} // '' };
+            # A node that starts applies the settings of its declared queues, and raises a
+            # retention of 4 days. t/queues/default_retention.t checks that.
+            if ($is_declared{ $view->{name} // '' }) {
+                delete $view->{updatedAt};
+                $view->{retentionSeconds} = 400 * 86_400 if ($view->{retentionSeconds} // 0) == 4 * 86_400;
+            }
 
             # no_workers appears if a round takes a minute, and a message can have an age.
             for my $problems ($view->{problems} // ()) {
@@ -184,7 +188,7 @@ sub check_views {
             }
         }
 
-        $self->is_compatible(@pair, join('|', qr/AgeSeconds$|timeLag|^rank$/i, $ignored // ()),
+        $self->is_compatible(@pair, join('|', qr/AgeSeconds$|ExpiryInSeconds$|timeLag|^rank$/i, $ignored // ()),
                              "$title: GET $path");
     }
 
