@@ -46,7 +46,8 @@ for my $kind (qw/standard fifo/) {
     my $dead = NgxQueues::Queue->new($s, project => "o/$kind", name => 'dead', kind => $kind);
     my $q = NgxQueues::Queue->new($s, project => "o/$kind", name => 'q', kind => $kind,
         visibilityTimeoutSeconds => 600,
-        redrivePolicy => { deadLetterQueueId => $dead->is('queueId'), maxReceiveCount => 1 });
+        redrivePolicy => { deadLetterQueueId => $dead->is('queueId'), maxReceiveCount => 1,
+                           onExpiry => 'delete' });
 
     is(totals($q), '0 0 0 0', "$kind: nothing");
     $q->send(map { $message->($_) } 1 .. 6);

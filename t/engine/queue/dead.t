@@ -345,7 +345,7 @@ both('policies' => sub {
 
 both('retention' => sub {
     my $dead = queue('dead', ret => 900);
-    my $q = queue('q', dlq => $dead, mrc => 1, vt => 150, ret => 3600);
+    my $q = queue('q', dlq => $dead, mrc => 1, vt => 150, ret => 3600, oe => 2);
 
     post($q, 'a');
     advance(3000);

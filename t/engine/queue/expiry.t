@@ -193,10 +193,10 @@ for_each_kind 'a push subscription' => sub {
     my $id = 's00000000001';
     my $error = "The subscription's last error was http 503: Busy.";
 
-    fresh(oe => 0);
+    fresh(oe => 0, se => 1);
     f('subscription_create', "q$queue", $id, uuid(1000), 'https://example.com/', 30, 10,
       10, 'p', 'S1');
-    is(effect(), 0, 'has no effect without a retry policy');
+    is(effect(), 0, 'has no effect on a queue of SQS without a retry policy');
     $r->call('HSET', key('s', $id), rp => '5', nd => 1, ne => 1,
              le => (now_s() - 5) . ' http 503 Busy.');
     is(effect(), 1, 'but with one');

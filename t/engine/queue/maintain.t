@@ -79,7 +79,7 @@ subtest 'lease' => sub {
 subtest 'retention and dead letters' => sub {
     my $sd = create('sd');
     my $fd = fifo('fd');
-    my @o = (mrc => 1, vt => 150, ret => 3600);
+    my @o = (mrc => 1, vt => 150, ret => 3600, oe => 2);
     my $s = create('s', dlq => $sd, @o);
     my $q = fifo('q', dlq => $fd, @o);
 

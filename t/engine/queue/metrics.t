@@ -194,7 +194,7 @@ for (0, 1) {
     };
 
     subtest "$kind: what the project has lost" => sub {
-        build(vt => 150, mrc => 1);
+        build(vt => 150, mrc => 1, oe => 2);
         send_(3);
         receive(1);
         advance(300);
