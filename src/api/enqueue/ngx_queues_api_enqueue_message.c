@@ -287,6 +287,24 @@ ngx_queues_api_enqueue_invalid_id(ngx_queues_api_t *api, const char *name)
 }
 
 
+/* Whether a variable or capture is empty.  No constant part of a script is. */
+
+static ngx_uint_t
+ngx_queues_api_enqueue_has_empty_part(ngx_http_request_t *r,
+    ngx_http_complex_value_t *value)
+{
+    ngx_http_script_engine_t  e = { .ip = value->lengths, .request = r };
+
+    while (e.ip && *(uintptr_t *) e.ip) {
+        if ((*(ngx_http_script_len_code_pt *) e.ip)(&e) == 0) {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
 static ngx_int_t
 ngx_queues_api_enqueue_id(ngx_queues_api_t *api, const char *name,
     ngx_http_complex_value_t *value, size_t min, ngx_str_t *id)
@@ -345,7 +363,12 @@ ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     rc = ngx_queues_api_enqueue_id(api, "group", conf->group,
                                    fifo && !conf->learns_kind, &message->group);
 
-    if (rc == NGX_OK) {
+    /* the rest of an incomplete id would be the same for different events */
+
+    if (rc == NGX_OK && conf->deduplication
+        && !ngx_queues_api_enqueue_has_empty_part(api->op->request,
+                                                  conf->deduplication))
+    {
         rc = ngx_queues_api_enqueue_id(api, "deduplication",
                                        conf->deduplication, 0, &message->id);
     }
