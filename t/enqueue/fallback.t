@@ -11,6 +11,7 @@ use Test::More;
 use NgxQueues::Client;
 use NgxQueues::Endpoint;
 use NgxQueues::Enqueue 'queue';
+use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Server;
 
 my $app = NgxQueues::Endpoint->new(plain => 1);
@@ -32,9 +33,17 @@ my %denials = (
     disguised => [404, "$open limit_req zone=once; limit_req_status 404;"],
     recursive => [503, "$open limit_req zone=once; recursive_error_pages on;"],
     nested => [503, "$open limit_req zone=once; if (\$host) { $proxy }"],
+    inherited_key => [503, "$pages location /inherited_key { $enqueue limit_req zone=once; }"],
+    inherited_deny => [403, "$pages location /inherited_deny { $enqueue deny all; }"],
+    inherited_verify => [503, "$pages queues_auth off; location /inherited_verify {
+        queues_enqueue acme/shop/small verify=hook; limit_req zone=once; }"],
 );
 
-my $server = NgxQueues::Server->new(http2 => 1, http => <<'END',
+my $secret = temp_dir() . '/hook.secret';
+
+spurt($secret, "secret\n", oct 600);
+
+my $server = NgxQueues::Server->new(http2 => 1, http => "queues_signature hook github secret_file=$secret;" . <<'END',
 queues_queue acme/shop/small max_message_size=1k;
 queues_queue acme/shop/spare;
 queues_queue acme/shop/ordered fifo;
@@ -57,6 +66,7 @@ location /other { queues_auth off; $enqueue error_page 503 = \@direct; }
 location /uri { queues_auth off; $enqueue error_page 413 = /page; }
 location /outer { $open location /outer/inner { $enqueue } }
 location /inherit { $pages location /inherit/inner { queues_auth off; $enqueue } }
+location /login { $pages location /login { queues_auth off; $enqueue deny all; } }
 location /mirrored { mirror /open; $proxy }
 location = /broken { return 500; }
 location = /page { $proxy }
@@ -131,9 +141,11 @@ $arrived++;
 is(outcome($sender->post('/tight', 'a' x 3000, %$_)), 413,
    'client_max_body_size is final') for {}, { chunked => [1000, 1500] };
 
+arrives('an open location keeps an inherited page', $sender, POST => '/login', 'a');
+
 # The first request uses up the rate limit.
 
-$sender->post("/$_", 'a') for qw/rate limit disguised recursive nested/;
+$sender->post("/$_", 'a') for qw/rate limit disguised recursive nested inherited_key inherited_verify/;
 $arrived++;
 
 for my $name (sort keys %denials) {

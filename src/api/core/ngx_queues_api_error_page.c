@@ -234,7 +234,9 @@ ngx_queues_api_error_page_routes(ngx_http_request_t *r, ngx_uint_t status)
 
 /*
  * A fallback for 503 would also catch limit_req, and one for 413 would get a
- * request whose body nginx has discarded before any access check.
+ * request whose body nginx has discarded before any access check.  Any named
+ * location, also of an inherited page, would skip the check of a credential or
+ * a signature.
  */
 
 static ngx_uint_t
@@ -245,7 +247,7 @@ ngx_queues_api_fallback_barred(ngx_http_request_t *r, ngx_uint_t status)
 
     qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
 
-    if (!qlcf->fallback
+    if (!(qlcf->fallback || (qlcf->enqueue && (qlcf->auth || qlcf->keyless)))
         || (r->upstream && qlcf->api == NULL)
         || ngx_queues_api_error_page_routes(r, status))
     {
