@@ -223,12 +223,14 @@ ngx_queues_check_binary(ngx_conf_t *cf)
 static char *
 ngx_queues_merge_loc(ngx_conf_t *cf, void *parent, void *child)
 {
-    char  *rv;
+    if (ngx_queues_conf_merge_loc(cf, parent, child) != NGX_CONF_OK) {
+        return NGX_CONF_ERROR;
+    }
 
-    rv = ngx_queues_conf_merge_loc(cf, parent, child);
     ngx_queues_api_gates_merge(cf, parent, child);
 
-    return ngx_queues_api_queen_merge(cf, child) == NGX_OK ? rv : NGX_CONF_ERROR;
+    return ngx_queues_api_queen_merge(cf, child) == NGX_OK ? NGX_CONF_OK
+                                                           : NGX_CONF_ERROR;
 }
 
 
@@ -239,9 +241,8 @@ ngx_queues_postconfiguration(ngx_conf_t *cf)
 
     qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
 
-    ngx_queues_conf_check_targets(cf);
-
-    if (ngx_queues_api_gates_check(cf, qmcf) != NGX_OK
+    if (ngx_queues_conf_check_targets(cf) != NGX_OK
+        || ngx_queues_api_gates_check(cf, qmcf) != NGX_OK
         || ngx_queues_spool_check(cf, qmcf) != NGX_OK)
     {
         return NGX_ERROR;

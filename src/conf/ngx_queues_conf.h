@@ -202,7 +202,7 @@ typedef struct {
                                                       server have of APIs */
     off_t                           body_max;      /* client_max_body_size, as
                                                       it was written */
-    ngx_http_handler_pt             overridden;    /* by the API; or NULL */
+    ngx_flag_t                      is_target;     /* of push deliveries */
     void                          **block;         /* all modules' loc_conf */
     void                          **outer_block;
     ngx_array_t                    *error_pages;   /* own or inherited */
@@ -296,8 +296,20 @@ char *ngx_queues_conf_set_push_prefix(ngx_conf_t *cf, ngx_command_t *cmd,
 
 /* The setter of every API directive; its "post" is a ngx_queues_conf_api_t. */
 char *ngx_queues_conf_set_api(ngx_conf_t *cf, ngx_command_t *cmd, void *conf);
-void ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
+char *ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
     ngx_queues_conf_loc_t *conf);
+void ngx_queues_conf_merge_target(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
+    ngx_queues_conf_loc_t *conf);
+
+/*
+ * The proxy module's configuration is private, but its directives are not.
+ * Returns the field of a block that a directive fills with this setter, or NULL.
+ */
+typedef char *ngx_queues_conf_setter_t(ngx_conf_t *cf, ngx_command_t *cmd,
+    void *conf);
+
+void *ngx_queues_conf_proxy_setting(ngx_conf_t *cf, void **block,
+    const char *directive, ngx_queues_conf_setter_t *setter);
 
 /* Parsers of their arguments: "ORGANIZATION/PROJECT", "ORGANIZATION", ... */
 char *ngx_queues_conf_set_project(ngx_conf_t *cf, ngx_command_t *cmd,

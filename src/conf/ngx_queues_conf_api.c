@@ -84,7 +84,7 @@ ngx_queues_conf_set_organization(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 }
 
 
-void
+char *
 ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
     ngx_queues_conf_loc_t *conf)
 {
@@ -96,16 +96,9 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
 
     clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
 
-    /*
-     * "if" and "limit_except" make locations without a name of their own.
-     * limit_except inherits a proxy_pass, even one that the API has overridden.
-     */
+    /* "if" and "limit_except" make locations without a name of their own */
 
-    if (clcf->noname
-        && conf->api == NULL
-        && (clcf->handler == NULL
-            || (clcf->lmt_excpt && clcf->handler == prev->overridden)))
-    {
+    if (clcf->noname && conf->api == NULL && clcf->handler == NULL) {
         conf->api = prev->api;
         conf->parts = prev->parts;
         conf->max_delay = prev->max_delay;
@@ -140,13 +133,13 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
         qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
 
         if (clcf->handler) {
-            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+            ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
                           "\"%s\" overrides the other handler of location "
                           "\"%V\", such as \"proxy_pass\": give each its own "
                           "location", conf->directive, &clcf->name);
+            return NGX_CONF_ERROR;
         }
 
-        conf->overridden = clcf->handler;
         clcf->handler = qmcf->handler;
 
         /* of the server, however deep the location is */
@@ -182,6 +175,8 @@ ngx_queues_conf_merge_api(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
             qmcf->control = 1;
         }
     }
+
+    return NGX_CONF_OK;
 }
 
 

@@ -49,7 +49,7 @@ ngx_queues_conf_required(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         return ngx_queues_conf_error(cf,
                       "\"queues_sqs_api\" has no credentials to check: add "
                       "\"queues_sqs_credentials FILE;\" to \"http\", or "
-                      "disable authentication with \"queues_auth off;\"");
+                      "write \"queues_auth off;\" in its location");
     }
 
     if (qmcf->auth
@@ -59,8 +59,8 @@ ngx_queues_conf_required(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         return ngx_queues_conf_error(cf,
                       "\"%s\" has no credentials to check: add "
                       "\"queues_api_keys FILE;\" or \"queues_jwt_key FILE;\" "
-                      "to \"http\", or disable authentication with "
-                      "\"queues_auth off;\"", qmcf->used);
+                      "to \"http\", or write \"queues_auth off;\" in its "
+                      "location", qmcf->used);
     }
 
     return NGX_OK;

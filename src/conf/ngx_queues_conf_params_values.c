@@ -288,22 +288,25 @@ ngx_queues_param_check_variable(ngx_conf_t *cf, const ngx_queues_param_t *param,
         || ngx_queues_text_starts(&meant, "sent_http_")
         || ngx_queues_text_starts(&meant, "upstream_http_"))
     {
-        ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
                            "\"$%V%s\" in \"%s=\" of \"%V\" is the variable "
                            "\"$%V\" followed by constant text: write "
                            "\"$%V%s\", or \"${%V}\" if the text is intended",
                            &typed, omitted, param->name, cf->args->elts,
                            &parsed, &meant, omitted, &parsed);
+        return NGX_ERROR;
+    }
 
-    } else if (ngx_queues_text_starts(&meant, "arg_")
-               || ngx_queues_text_starts(&meant, "cookie_"))
+    if (ngx_queues_text_starts(&meant, "arg_")
+        || ngx_queues_text_starts(&meant, "cookie_"))
     {
-        ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+        ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
                            "\"$%V%s\" in \"%s=\" of \"%V\" is the variable "
                            "\"$%V\" followed by constant text: extract the "
                            "value with \"map\", or write \"${%V}\" if the text "
                            "is intended", &typed, omitted, param->name,
                            cf->args->elts, &parsed, &parsed);
+        return NGX_ERROR;
     }
 
     return NGX_OK;

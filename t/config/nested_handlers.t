@@ -25,7 +25,7 @@ server {
 END
 });
 
-plan tests => 2 * 2 * 7;
+plan tests => 2 * 2 * 6;
 
 no_shuffle();
 run_tests();
@@ -82,16 +82,7 @@ location /in { queues_enqueue o/p/q; location /in/verify { proxy_pass http://app
 
 === another API, whose JSON does not replace nginx's errors in the block
 --- config
-location / { queues_api; if ($arg_x) { proxy_pass http://app; } }
+location / { queues_api; queues_auth off; if ($arg_x) { proxy_pass http://app; } }
 --- request eval: ["GET /v1/none?x=1", "GET /v1/none"]
 --- error_code eval: [502, 404]
 --- response_body_like eval: ['^<html>', '"not_found"']
-
-
-
-=== limit_except does not revive an overridden proxy_pass
---- config
-location /in { proxy_pass http://app; queues_enqueue o/p/q; limit_except PUT { allow all; } }
---- request eval: ["PUT /in\na", "POST /in\na"]
---- error_code eval: [202, 202]
---- response_body_like eval: ['messageId', 'messageId']

@@ -23,8 +23,8 @@ sub logged {
 
     $server->configure(queues => 0,
         http => "queues_redis 127.0.0.1:6379; queues_secret_file $dir/secret;
-                 queues_auth off; queues_queue o/p/q;" . ($in_location ? '' : "$directive;"),
-        locations => $in_location ? "location / { $directive; }" : '');
+                 queues_queue o/p/q;" . ($in_location ? '' : "$directive;"),
+        locations => $in_location ? "location / { queues_auth off; $directive; }" : '');
 
     my ($valid, $output) = $server->test_configuration;
 

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# nginx -t warns about configurations that load but cannot work, and not about
-# their correct neighbors.
+# nginx -t rejects configurations that are open or lose events, and warns about those
+# that cannot work. It does neither for their correct neighbors.
 
 use strict;
 use warnings;
@@ -17,10 +17,10 @@ my $proxy = 'proxy_pass http://127.0.0.1:1;';
 my $hash = 'a' x 64;
 my $queue = 'queues_queue o/p/inbox;';
 
-# Expects one warning for each text, and no other.
+# Expects one message of this level for each text, and no other.
 
-sub warns {
-    my ($name, $setup, @texts) = @_;
+sub logs {
+    my ($level, $name, $setup, @texts) = @_;
 
     spurt("$dir/keys", $setup->{keys} // "$hash app * *\n");
     spurt("$dir/sqs", $setup->{sqs} // "ID s3cret app * *\n");
@@ -29,14 +29,17 @@ sub warns {
         http => "queues_sqs_credentials $dir/sqs;" . ($setup->{http} // $queue));
 
     my ($loads, $output) = $server->test_configuration;
-    my @warnings = $output =~ /\[warn\] (.*)/g;
+    my @messages = $output =~ /\[$level\] (.*)/g;
 
-    ok($loads && @warnings == @texts && $output !~ /s3cret/
-       && !grep({ index($warnings[$_], $texts[$_]) < 0 } 0 .. $#texts), $name)
+    ok(($loads xor $level eq 'emerg') && @messages == @texts && $output !~ /s3cret/
+       && !grep({ index($messages[$_], $texts[$_]) < 0 } 0 .. $#texts), $name)
         or diag($output);
 
     return;
 }
+
+sub warns { my (@case) = @_; return logs(warn => @case) }
+sub rejects { my (@case) = @_; return logs(emerg => @case) }
 
 sub target { return "location /app { internal; queues_push_target app o/p/*; $_[0] }" }
 
@@ -73,8 +76,8 @@ warns("a target with '$_'", { locations => target($_) })
 
 my $target = "queues_push_target app o/p/*; $proxy";
 
-warns("a public target at '$_'", { locations => "location $_ { $target }" },
-      'location "/app" of "queues_push_target app" is not internal')
+rejects("a public target at '$_'", { locations => "location $_ { $target }" },
+        'location "/app" of "queues_push_target app" is not internal')
     for '/app', '= /app';
 warns('a named target', { locations => "location \@app { $target }" });
 warns('a target within an internal location',
@@ -89,15 +92,15 @@ my $inherits = 'in location "/a" inherits "queues_auth off"';
 for my $api (@apis) {
     my ($directive) = split / /, $api;
 
-    warns("$directive in an open server",
-          { http => $no_push, locations => "queues_auth off; location /a { $api; $nested }" },
-          qq{"$directive" $inherits});
+    rejects("$directive in an open server",
+            { http => $no_push, locations => "queues_auth off; location /a { $api; $nested }" },
+            qq{"$directive" $inherits});
 }
 
-warns('an API in an open "http" block', { http => "$no_push queues_auth off;",
-      locations => 'location /a { queues_api; }' }, $inherits);
-warns('an API in an open location', { http => $no_push,
-      locations => 'location / { queues_auth off; location /a { queues_api; } }' }, $inherits);
+rejects('an API in an open "http" block', { http => "$no_push queues_auth off;",
+        locations => 'location /a { queues_api; }' }, $inherits);
+rejects('an API in an open location', { http => $no_push,
+        locations => 'location / { queues_auth off; location /a { queues_api; } }' }, $inherits);
 warns("'$_' in an open server",
       { http => $no_push, locations => "queues_auth off; location /a { $_; $nested }" })
     for 'queues_api; queues_auth off', 'queues_api; queues_auth on', 'queues_health',
@@ -105,23 +108,22 @@ warns("'$_' in an open server",
 
 sub enqueue { return { locations => "location / { queues_enqueue o/other/inbox $_[0]; }" } }
 
-warns("deduplication_id=$_->[0]", enqueue("deduplication_id=$_->[0]"),
-      qq{discarded as duplicates: use a variable, as in "deduplication_id=\$$_->[1]"})
+rejects("deduplication_id=$_->[0]", enqueue("deduplication_id=$_->[0]"),
+        qq{discarded as duplicates: use a variable, as in "deduplication_id=\$$_->[1]"})
     for [qw/X-GitHub-Delivery http_x_github_delivery/], [qw/http_x-id http_x_id/],
         [qw/arg_id arg_id/], [qw/1 http_idempotency_key/], [qw/a.b-c http_idempotency_key/];
-warns("a hyphen in $_", enqueue($_ . '$http_X-GitHub-Delivery'),
-      '"$http_X" followed by constant text: write "$http_x_github_delivery", or "${http_X}"')
+rejects("a hyphen in $_", enqueue($_ . '$http_X-GitHub-Delivery'),
+        '"$http_X" followed by constant text: write "$http_x_github_delivery", or "${http_X}"')
     for qw/deduplication_id= group_id= delay= body= attribute=id:/;
-warns('a hyphen in a header value, which may be secret',
-      enqueue('set_header=X-Token:$http_user-s3cret'), 'write "$http_user_..."');
-warns('hyphens in several variables',
-      enqueue('body=$http_sha-256-$upstream_http_x-user:$sent_http_x-id'),
-      map { qq{write "\$$_"} } qw/http_sha_256 upstream_http_x_user sent_http_x_id/);
-warns("a hyphen in \$${_}_", enqueue("deduplication_id=\$${_}_event-id"),
-      qq{with "map", or write "\${${_}_event}"}) for qw/arg cookie/;
-warns('a hyphen in the group of a gate', { http => 'queues_gate o/p/g;',
-      locations => "location / { queues_wait o/p/g group_id=\$http_x-tenant; $proxy }" },
-      '"$http_x-tenant" in "group_id=" of "queues_wait"');
+rejects('a hyphen in a header value, which may be secret',
+        enqueue('set_header=X-Token:$http_user-s3cret'), 'write "$http_user_..."');
+rejects("a hyphen in \$$_", enqueue("body=\$host:\$$_-\$host"), 'write "$' . tr/-/_/r . '"')
+    for qw/http_sha-256 upstream_http_x-user sent_http_x-id/;
+rejects("a hyphen in \$${_}_", enqueue("deduplication_id=\$${_}_event-id"),
+        qq{with "map", or write "\${${_}_event}"}) for qw/arg cookie/;
+rejects('a hyphen in the group of a gate', { http => 'queues_gate o/p/g;',
+        locations => "location / { queues_wait o/p/g group_id=\$http_x-tenant; $proxy }" },
+        '"$http_x-tenant" in "group_id=" of "queues_wait"');
 warns('intended hyphens and constants',
       enqueue('group_id=a-b deduplication_id=${http_a}-b-$http_c-$host-d-$http_e-'));
 

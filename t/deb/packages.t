@@ -267,6 +267,18 @@ have('new', 0, 'until nginx has taken over from itself');
 is(sh('queuectl receive first --ack --raw'), "kept\n", 'what was sent is there');
 sh("for n in {1..8}; do $long receive long --ack --raw; done | tr -d '\\n' | cmp - sent");
 
+# A configuration that the upgraded module rejects
+
+sh(q{echo 'server { listen 127.0.0.1:8099; queues_auth off; location / { queues_api; } }'}
+   . ' >/etc/nginx/conf.d/rejected.conf');
+
+my $running = said($processes) =~ s/ \w+$//mgr;
+
+like(sh("dpkg -i ${module}_*.deb 2>&1"), qr/inherits "queues_auth off".*nginx will not start again/s,
+     'the package reports the error');
+is(said($processes) =~ s/ \w+$//mgr, $running, 'and leaves the running nginx alone');
+sh('queuectl queues list && rm /etc/nginx/conf.d/rejected.conf');
+
 # without what it needs it stays away, and comes back with it
 
 sh("dpkg --remove $module");

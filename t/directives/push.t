@@ -43,7 +43,7 @@ PUT /orders?id=7, attempt 1
     queues_queue acme/shop/waiting push=app;
 --- config
     location /v1/      { queues_api; }
-    location = /orders { queues_enqueue acme/shop/waiting request reply=500ms; }
+    location = /orders { queues_enqueue acme/shop/waiting request reply=500ms status=202; }
 
     location @app {
         queues_push_target app acme/shop/waiting unwrap;

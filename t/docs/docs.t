@@ -68,10 +68,7 @@ sub run_nginx {
     my ($right, $said) = $nginx->check($text);
 
     ok($right, where($block) . ": nginx -t") or diag($said);
-    unlike($said, qr/deliver: (?:push|its)|has no effect|names none|matches no/,
-           'without a warning about its queues or keys');
-    unlike($said, qr/is constant|by constant text|is not internal|inherits "queues_auth/,
-           'or about its variables or access');
+    unlike($said, qr/\[warn\]/, 'without a warning');
 }
 
 # what is Prometheus', by promtool

@@ -19,7 +19,7 @@ my $server = NgxQueues::Server->new(redis => $cluster,
     http => join('', map { "queues_queue o/$_/inbox push=app;
                             queues_queue o/$_/archive;" } @projects),
     locations => join('', 'location /v1/ { queues_api; }',
-        'location = /app { queues_push_target app * unwrap;',
+        'location = /app { internal; queues_push_target app * unwrap;',
         'proxy_pass http://127.0.0.1:', $app->port, '; }',
         map { "location = /$_ { queues_enqueue o/$_/inbox copy=archive; }" }
             @projects));

@@ -17,7 +17,7 @@ sub check {
     $server->configure(http => "$http queues_queue o/p/dead;
                                 queues_queue o/p/dead.fifo;
                                 queues_queue o/p/brief retention=3659;",
-        locations => "location /app { queues_push_target app o/p/q unwrap; }
+        locations => "location /app { internal; queues_push_target app o/p/q unwrap; }
                       location / { $location }");
 
     return $server->test_configuration;
@@ -32,8 +32,8 @@ my ($valid, $output) = check('queues_queue o/p/q fifo content_deduplication=on
 ok($valid, 'all parameters at their limits') or diag $output;
 
 for (['retry=1h,2h retention=3h', '3h'], ['retry=1h,2h retention=10801'],
-     ['retry=1m,1d max_receives=6 dead_letter=dead', '5761m'],
-     ['retry=1m,1d max_receives=5 dead_letter=dead'],
+     ['retry=1m,1d max_receives=6 dead_letter=dead retention=4d', '5761m'],
+     ['retry=1m,1d max_receives=5 dead_letter=dead retention=4d'],
      ['retry=1s,1d retention=1m max_receives=2 dead_letter=dead'])
 {
     my ($parameters, $time) = @$_;
@@ -46,7 +46,7 @@ for (['retry=1h,2h retention=3h', '3h'], ['retry=1h,2h retention=10801'],
 for my $api ('queues_enqueue o/p/q;', 'queues_api;') {
     my $proxy = 'proxy_pass http://127.0.0.1:1;';
 
-    like(join(' ', check('', $_)), qr/^1 .*overrides the other handler/s, $_)
+    like(join(' ', check('', $_)), qr/^ nginx: \[emerg\].*overrides the other handler/, $_)
         for "$api $proxy", "$proxy $api";
     unlike((check('', "$proxy location /a { $api if (\$args) {} }"))[1],
            qr/overrides/, "$api in a nested location");
@@ -61,7 +61,7 @@ for (['queues_enqueue o/p/dead; proxy_set_header X-User a;', 'X-User'],
 
     ($valid, $output) = check('', $location);
     is_deeply([!!$valid, $output =~ /"proxy_set_header (\S+)" does not apply/g],
-              [1, @headers], "warnings for $location");
+              [!@headers, @headers], "headers in $location");
 }
 
 like((check('queues_queue o/p/q max_receives=3 dead_letter=dead;',
@@ -70,7 +70,7 @@ like((check('queues_queue o/p/q max_receives=3 dead_letter=dead;',
 
 like((check('queues_queue o/p/batches push=plain;',
             'queues_enqueue o/p/batches request reply=1s; '
-            . 'location /plain { queues_push_target plain o/p/batches; }'))[1],
+            . 'location /plain { internal; queues_push_target plain o/p/batches; }'))[1],
      qr/"reply=" needs a push target with "unwrap"/, 'a target that cannot reply');
 
 while (my $case = <DATA>) {
@@ -165,7 +165,7 @@ queues_enqueue o/p/q set_header=Authorization:a;         accepted
 queues_enqueue o/p/q status=204 body=a;                  remove one
 queues_enqueue o/p/q type=text/xml;                      no response body
 queues_enqueue o/p/q type=xml body=a;                    such as text/xml
-queues_enqueue o/p/dead deduplication_id=1;              needs a FIFO queue
+queues_enqueue o/p/dead deduplication_id=$arg_id;        needs a FIFO queue
 queues_enqueue o/p/dead group_id=1;                      needs a queue with "fifo"
 queues_enqueue o/p/dead.fifo;                            needs "group_id="
 queues_enqueue o/p/q copy=absent;                        another "queues_queue"

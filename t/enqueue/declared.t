@@ -17,7 +17,7 @@ my $port = $app->port;
 my %site = (workers => 2, server => app_target($app) . <<"END", http => <<'END');
 location = /in { queues_enqueue acme/shop/inbox; }
 location = /sqs { queues_sqs_api acme/shop; queues_auth off; }
-location = /signed { queues_push_target signed *; proxy_pass http://127.0.0.1:$port; }
+location = /signed { internal; queues_push_target signed *; proxy_pass http://127.0.0.1:$port; }
 END
 queues_push_allow_localhost on;
 queues_queue acme/shop/failed;

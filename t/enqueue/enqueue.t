@@ -20,7 +20,7 @@ queues_queue o/p/sqs.fifo;
 END
     $block->set_value(config => <<'END');
 queues_auth off;
-location /v1/       { queues_api; }
+location /v1/       { queues_api; queues_auth off; }
 location = /small   { queues_enqueue o/p/small; if ($arg_a) { set $a 1; } }
 location = /private { queues_enqueue o/p/small; queues_auth on; }
 location = /missing { queues_enqueue o/p/missing; }
@@ -30,7 +30,7 @@ location = /orders  { queues_enqueue o/p/orders.fifo group_id=$arg_group
                           deduplication_id=$arg_id; }
 location = /for_sqs { queues_enqueue o/p/sqs.fifo group_id=g
                           deduplication_id=$arg_id; }
-location = /sqs     { queues_sqs_api o/p; }
+location = /sqs     { queues_sqs_api o/p; queues_auth off; }
 END
 });
 

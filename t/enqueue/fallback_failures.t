@@ -37,8 +37,8 @@ my $server = NgxQueues::Server->new(
         map { "queues_queue acme/shop/$_ max_backlog=1 max_message_size=1k;" }
             'hanging', keys %cases),
     locations => join('', <<'END',
-location / { queues_api; }
-location = /metrics { queues_metrics project=acme/shop; }
+location / { queues_api; queues_auth off; }
+location = /metrics { queues_metrics project=acme/shop; queues_auth off; }
 location @stopped { proxy_pass http://unix:%%DIR%%/none; }
 location @app { proxy_pass http://127.0.0.1:%%PORT%%/$arg_status; }
 location = /hanging { queues_enqueue acme/shop/hanging; error_page 413 = @hanging; }

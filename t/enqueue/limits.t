@@ -31,7 +31,7 @@ for my $name (keys %cases) {
     $http .= "queues_queue acme/shop/$name push=$name push_timeout=$timeout
                   dead_letter=failed max_receives=1;";
     $locations .= "location = /in/$name { queues_enqueue acme/shop/$name; }
-                   location = /$name { queues_push_target $name * unwrap;
+                   location = /$name { internal; queues_push_target $name * unwrap;
                        $limit; proxy_pass http://127.0.0.1:$port; }";
 }
 

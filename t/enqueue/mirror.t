@@ -28,7 +28,7 @@ location = /ordered { queues_enqueue acme/shop/ordered group_id=\$host; }
 location = /tiny { queues_enqueue acme/shop/tiny; }
 location / { mirror /plain; mirror /ordered; mirror /tiny; $origin; }
 END
-    locations => 'location /v1/ { queues_api; }');
+    locations => 'location /v1/ { queues_api; queues_auth off; }');
 my $client = $server->client;
 my $file = $server->dir . '/body';
 my %protocols = ('--http1.1' => $server->port,

@@ -87,7 +87,7 @@ location = /request/$_ { queues_enqueue acme/shop/inbox request verify=$_
                              header=X-Token; }
 END
 location = /fifo { queues_enqueue acme/shop/a.fifo verify=stripe group_id=g
-                       deduplication_id=once; }
+                       deduplication_id=$id; set $id once; }
 location = /mirrored { mirror /stripe; empty_gif; error_page 405 =202 @ok; }
 location @ok { return 202; }
 location = /second { queues_enqueue acme/shop/second verify=token; }

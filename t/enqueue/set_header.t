@@ -154,7 +154,7 @@ location /in { queues_auth off; queues_enqueue o/p/q request set_header=X-User:$
 --- config
 location = /in { mirror /_copy; proxy_pass http://127.0.0.1:$TEST_NGINX_SERVER_PORT/show; }
 location = /_copy { internal; queues_auth off; queues_enqueue o/other/kept set_header=X-User:copy; }
-location /v1 { queues_api; }
+location /v1 { queues_api; queues_auth off; }
 --- more_headers
 Authorization: Bearer qk_test-all-0123456789abcdefghijklmn
 Content-Type: application/json

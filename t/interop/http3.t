@@ -134,11 +134,11 @@ queues_queue acme/shop/inbox push=app;
 queues_queue acme/shop/render;
 END
 queues_auth off;
-location /v1/          { queues_api; }
-location /v1/projects/ { queues_pubsub_api acme; }
-location /api/         { queues_queen_api acme/shop; }
+location /v1/          { queues_api; queues_auth off; }
+location /v1/projects/ { queues_pubsub_api acme; queues_auth off; }
+location /api/         { queues_queen_api acme/shop; queues_auth off; }
 location = /           { queues_auth on; queues_sqs_api acme/shop; }
-location = /metrics    { queues_metrics; }
+location = /metrics    { queues_metrics; queues_auth off; }
 location /render       { queues_enqueue acme/shop/render request reply=60s; }
 location /inbox        { queues_enqueue acme/shop/inbox request; }
 location /signed       { queues_enqueue acme/shop/inbox request verify=hook; }

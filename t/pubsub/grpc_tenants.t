@@ -15,17 +15,16 @@ use NgxQueues::Server;
 
 my %ports = map { $_ => free_port() } qw/ACME_PORT GLOBEX_PORT LIMITED_PORT/;
 my $server = NgxQueues::Server->new(workers => 2, server => 'location /.well-known/ { queues_oidc_discovery; }', http => <<"END");
-queues_auth off;
 queues_push_allow_localhost on;
 queues_oidc_key ${\ NgxQueues::Jwt->rsa->private };
 queues_oidc_issuer http://127.0.0.1:%%PORT%%;
 
-server { listen 127.0.0.1:$ports{ACME_PORT} http2;   location / { queues_pubsub_api acme; } }
-server { listen 127.0.0.1:$ports{GLOBEX_PORT} http2; location / { queues_pubsub_api globex; } }
+server { listen 127.0.0.1:$ports{ACME_PORT} http2;   location / { queues_pubsub_api acme; queues_auth off; } }
+server { listen 127.0.0.1:$ports{GLOBEX_PORT} http2; location / { queues_pubsub_api globex; queues_auth off; } }
 
 server {
     listen 127.0.0.1:$ports{LIMITED_PORT} http2;
-    location / { queues_pubsub_api acme; queues_rate_limit organization=1/m burst=4; }
+    location / { queues_pubsub_api acme; queues_auth off; queues_rate_limit organization=1/m burst=4; }
 }
 END
 

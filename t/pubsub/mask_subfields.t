@@ -17,10 +17,10 @@ our @kinds = qw/topic subscription snapshot/;
 add_block_preprocessor(sub {
     my ($block) = @_;
 
-    $block->set_value(http_config => '$TEST_NGINX_QUEUES queues_auth off; '
+    $block->set_value(http_config => '$TEST_NGINX_QUEUES '
         . 'queues_push off; queues_oidc_issuer https://queues.example.com; '
         . 'queues_oidc_key ' . $signer->private . ';');
-    $block->set_value(config => 'location /v1/ { queues_pubsub_api o; }');
+    $block->set_value(config => 'location /v1/ { queues_pubsub_api o; queues_auth off; }');
     $block->set_value(more_headers => 'Content-Type: application/json');
 });
 

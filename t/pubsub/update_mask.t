@@ -9,9 +9,8 @@ use Test::Nginx::Socket;
 add_block_preprocessor(sub {
     my ($block) = @_;
 
-    $block->set_value(http_config => '$TEST_NGINX_QUEUES queues_auth off; '
-                                     . 'queues_push off;');
-    $block->set_value(config => 'location /v1/ { queues_pubsub_api o; }');
+    $block->set_value(http_config => '$TEST_NGINX_QUEUES queues_push off;');
+    $block->set_value(config => 'location /v1/ { queues_pubsub_api o; queues_auth off; }');
     $block->set_value(more_headers => 'Content-Type: application/json');
 });
 

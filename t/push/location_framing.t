@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The warning about a target's response that only a closed connection ends.
+# A target speaks HTTP/1.1, and a response that only a closed connection ends gets a warning.
 
 use strict;
 use warnings;
@@ -12,7 +12,7 @@ use NgxQueues::Location qw/targets subscribe outcome/;
 use NgxQueues::Push;
 
 my $app = NgxQueues::Endpoint->new(plain => 1);
-my $pass = 'proxy_http_version 1.1; proxy_pass http://127.0.0.1:' . $app->port . ';';
+my $pass = 'proxy_pass http://127.0.0.1:' . $app->port . ';';
 my %responses = (
     unframed => { http10 => 1, body => '{}' },
     raw => { http10 => 1, body => '{}' },
@@ -22,7 +22,15 @@ my %responses = (
     empty => { http10 => 1, status => 204 },
 );
 my %targets = map { ($_ => $pass, "$_-stream" => "proxy_buffering off; $pass") } keys %responses;
-my $push = NgxQueues::Push->new(workers => 1, server => targets(%targets));
+
+# This application rejects HTTP/1.0, whose responses cannot show that they broke off.
+my $strict = 'proxy_pass http://127.0.0.1:%%PORT%%/strict$is_args;';
+my %blocks = (plain => $strict, nested => "if (\$host) { $strict }",
+              inherited => "$strict if (\$host) { set \$a 1; }");
+my $push = NgxQueues::Push->new(workers => 1, server => targets(%targets, %blocks) . <<"END");
+location = /site { proxy_http_version 1.0; $strict }
+location = /strict { if (\$server_protocol = HTTP/1.0) { return 426; } return 204; }
+END
 
 for my $name (sort(keys %targets), 'unframed') {
     my $kind = $name =~ s/-stream//r;
@@ -32,6 +40,15 @@ for my $name (sort(keys %targets), 'unframed') {
     $hook->send('job');
     is(outcome($hook), $kind eq 'failed' ? 'http 500' : 'ok', "the outcome of $name");
 }
+
+for my $name (sort keys %blocks) {
+    my $hook = subscribe($push, $name);
+
+    $hook->send('job');
+    is(outcome($hook), 'ok', "the target $name speaks HTTP/1.1");
+}
+
+is($push->server->client->get('/site')->{status}, 426, 'another location keeps its version');
 
 is_deeply([$push->server->error_log
                =~ /\[warn\].*cannot verify the end .* target "(.*?)".*"proxy_http_version 1\.1"/g],

@@ -38,7 +38,7 @@ END
 location = /hook { queues_enqueue o/p/inbox verify=github deduplication_id=$http_x_id; }
 location = /bodies { queues_auth off; queues_enqueue o/p/bodies; }
 location = /later { queues_auth off; queues_enqueue o/p/bodies delay=600; }
-location = /late { queues_auth off; queues_enqueue o/other/late deduplication_id=1; }
+location = /late { queues_auth off; queues_enqueue o/other/late deduplication_id=$id; set $id 1; }
 END
 my $client = $server->client;
 my $redis = $server->redis->client;

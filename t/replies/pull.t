@@ -20,6 +20,7 @@ chmod 0777, $dir;
 
 my @PACKED = qw/compress disk/;
 my $server = NgxQueues::Server->new(
+    location => 'queues_auth off;',
     http => <<"END" . join('', map { <<"EACH" } @PACKED),
 queues_redis_timeout 60s;
 queues_backlog_path $dir/backlog min_free=0;
@@ -36,8 +37,8 @@ queues_auth off;
 location = /jobs { queues_enqueue acme/shop/jobs request reply=5m; }
 location = /fifo { queues_enqueue acme/shop/jobs.fifo request reply=5m group_id=g; }
 location = /copied { queues_enqueue acme/shop/jobs request reply=5m copy=archive; }
-location = /metrics { queues_metrics; }
-location = /sqs { queues_sqs_api acme/shop; }
+location = /metrics { queues_metrics; queues_auth off; }
+location = /sqs { queues_sqs_api acme/shop; queues_auth off; }
 END
 location = /$_ { queues_enqueue acme/$_/jobs request reply=5m copy=archive group_id=g; }
 EACH

@@ -44,7 +44,7 @@ sub is_postponed {
     cmp_ok($response->{time}, '>', $seconds, "after more than $seconds s") if $seconds;
 
     return like("$response->{status} " . ($response->{headers}{location} // ''),
-                qr{^202 /jobs\?ezgh-reply=}, $name);
+                qr{^504 /jobs\?ezgh-reply=}, $name);
 }
 
 sub old_workers_exit {

@@ -6,7 +6,10 @@ use strict;
 use warnings;
 
 use NgxQueues::Env;
+use NgxQueues::Process 'spurt';
 use Test::Nginx::Socket 'no_plan';
+
+spurt("$ENV{TEST_NGINX_DIR}/hook.secret", "right-secret\n", oct 600);
 
 add_block_preprocessor(sub {
     my ($block) = @_;
@@ -19,12 +22,13 @@ queues_queue o/p/failed;
 queues_queue o/p/once push=app dead_letter=failed max_receives=1 deduplication_window=1h;
 queues_queue o/p/failing push=app dead_letter=failed max_receives=1;
 queues_auth off;
+queues_signature hook token header=X-Token secret_file=$TEST_NGINX_DIR/hook.secret;
 END
 
     $block->set_value(config => $block->config . <<'END');
 location = /_app { internal; queues_push_target app o/p/* unwrap; return 500; }
 location @direct { return 200 direct; }
-location = /metrics { queues_metrics; }
+location = /metrics { queues_metrics; queues_auth off; }
 END
 
     $block->set_value(timeout => 60);
@@ -49,6 +53,18 @@ location = /b { queues_enqueue o/p/idle request reply=1ms status=504; }
 
 
 
+=== the default is 504, except with reply=0, body=, verify= or respond-async
+--- config
+location = /plain { queues_enqueue o/p/failing request reply=5m; }
+location = /zero { queues_enqueue o/p/idle request reply=0; }
+location = /body { queues_enqueue o/p/idle request reply=1ms body=; }
+location = /verified { queues_enqueue o/p/idle request reply=1ms verify=hook; }
+--- more_headers eval: ['', '', '', 'X-Token: right-secret', 'Prefer: respond-async']
+--- request eval: [map { "POST /$_" } qw/plain zero body verified plain/]
+--- error_code eval: [504, 202, 202, 202, 202]
+
+
+
 === the message is dead-lettered
 --- config
 location = /in { queues_enqueue o/p/failing request reply=5m status=504 type=text/html body=<p>Later</p>; }
@@ -64,7 +80,7 @@ Content-Type: text/html
 
 === a duplicate of a request that has left the queue gets 410, which ends its retries
 --- config
-location = /in { queues_enqueue o/p/once request reply=5m status=504 deduplication_id=a; }
+location = /in { queues_enqueue o/p/once request reply=5m status=504 deduplication_id=$id; set $id a; }
 --- request eval: ['POST /in', 'POST /in']
 --- error_code eval: [504, 410]
 --- response_body_like eval: ['no_reply', 'reply_gone']

@@ -24,7 +24,7 @@ my $dir = temp_dir();
 my $clock = NgxQueues::Clock->new;
 my $app = NgxQueues::Endpoint->new(plain => 1);
 my %port = map { $_ => free_port() } qw/named twin/;
-my $jobs = 'queues_enqueue acme/shop/jobs request reply=5m';
+my $jobs = 'queues_enqueue acme/shop/jobs request reply=5m status=202';
 
 spurt("$dir/github", "secret\n", 0600);
 mkdir "$dir/backlog";

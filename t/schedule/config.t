@@ -52,7 +52,7 @@ while (my $case = <DATA>) {
 }
 
 subtest 'day fields that a crontab reads differently' => sub {
-    my $warnings = sub {
+    my $verdict = sub {
         my $number = 0;
 
         $server->configure(http => join '', 'queues_queue o/p/q;',
@@ -60,9 +60,7 @@ subtest 'day fields that a crontab reads differently' => sub {
 
         my ($valid, $output) = $server->test_configuration;
 
-        ok($valid, 'the expressions load');
-
-        return [ $output =~ /\[warn\].*?("cron=.*) in \S+:\d+$/mg ];
+        return $valid ? 'loads' : $output =~ /\[emerg\].*?("cron=.*) in \S+:\d+$/m ? $1 : $output;
     };
     my @cases = (['0 9 */1 * mon', '0 9 1-31/1 * mon', '0 9 */1 * +mon'],
                  ['0 9 1 * */1', '0 9 1 * 0-6/1', '0 9 1 * +*/1'],
@@ -70,15 +68,15 @@ subtest 'day fields that a crontab reads differently' => sub {
                  ['0 0 *,5 * */2', '0 0 1-31,5 * 0-6/2', '0 0 *,5 * +*/2'],
                  ['0 0 30 2 */2', '0 0 30 2 0-6/2']);
 
-    is_deeply($warnings->(map { $_->[0] } @cases), [ map {
+    is_deeply([ map { $verdict->($_->[0]) } @cases ], [ map {
         qq{"cron=$_->[0]" in "queues_schedule" runs if either day field matches, but a }
         . qq{crontab requires both: to keep either, write "cron=$_->[1]"; }
         . ($_->[2] ? qq{to require both, write "cron=$_->[2]"} : 'no date matches both');
-    } @cases ], 'each gets a warning');
+    } @cases ], 'each is rejected');
 
-    is_deeply($warnings->((map { @$_[1 .. $#$_] } @cases), '0 0 */2 * *', '0 0 ? * */2',
-                          '0 0 1 * mon', '0 0 5,*/2 * mon', '@weekly'),
-              [], 'the suggested forms and other expressions get none');
+    is($verdict->((map { @$_[1 .. $#$_] } @cases), '0 0 */2 * *', '0 0 ? * */2',
+                  '0 0 1 * mon', '0 0 5,*/2 * mon', '@weekly'),
+       'loads', 'the suggested forms and other expressions load');
 };
 
 subtest 'TZDIR' => sub {

@@ -47,7 +47,8 @@ queues_queue acme/shop/content fifo content_deduplication=on;
 queues_queue acme/shop/strict $strict_settings;
 HTTP
 location = /full { queues_enqueue acme/shop/full attribute=source:shop header=X-Event
-                       group_id=tenant deduplication_id=event-1 delay=10m copy=archive; }
+                       group_id=tenant deduplication_id=$id delay=10m copy=archive;
+                   set $id event-1; }
 location = /due { queues_enqueue acme/shop/inbox delay=2026-01-01T00:20:00Z; }
 location = /content { queues_enqueue acme/shop/content group_id=g deduplication_id=$arg_id; }
 SERVER

@@ -94,13 +94,13 @@ sub start_server {
 
     $clock = NgxQueues::Clock->new(stopped_at => 1000, monotonic => 1);
     $server = NgxQueues::Server->new(
-        redis => $redis, timers => $clock, wait_for_redis => 0, server => 'queues_auth off;',
+        redis => $redis, timers => $clock, wait_for_redis => 0,
         locations => <<'END' . (delete $options{locations} // ''), %options);
-location / { queues_sqs_api o/p; }
-location /limited/ { queues_sqs_api o/p; queues_rate_limit queue=1/m; }
-location /closed/ { queues_sqs_api o/p; return 503; }
-location /v1/ { queues_api; }
-location /metrics { queues_metrics; }
+location / { queues_sqs_api o/p; queues_auth off; }
+location /limited/ { queues_sqs_api o/p; queues_auth off; queues_rate_limit queue=1/m; }
+location /closed/ { queues_sqs_api o/p; queues_auth off; return 503; }
+location /v1/ { queues_api; queues_auth off; }
+location /metrics { queues_metrics; queues_auth off; }
 END
     $client = $server->client(key => undef);
 
@@ -342,7 +342,7 @@ for my $class (qw/NgxQueues::RedisSentinel NgxQueues::RedisCluster/) {
 
         start_server($redis, http => 'queues_redis_replicas off;',
                      $other ? (locations => 'location /other/ { queues_sqs_api o/'
-                                            . $redis->project_on($other) . '; }') : ());
+                                            . $redis->project_on($other) . '; queues_auth off; }') : ());
         until_it_works('/other/') if $other;
         reject_writes($_) for $replica, $other // ();
 

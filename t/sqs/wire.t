@@ -9,8 +9,8 @@ use Test::Nginx::Socket;
 add_block_preprocessor(sub {
     my ($block) = @_;
 
-    $block->set_value(http_config => '$TEST_NGINX_QUEUES queues_auth off;');
-    $block->set_value(config => 'location / { queues_sqs_api o/p; }')
+    $block->set_value(http_config => '$TEST_NGINX_QUEUES');
+    $block->set_value(config => 'location / { queues_sqs_api o/p; queues_auth off; }')
         if !defined $block->config;
 });
 
@@ -246,7 +246,7 @@ Content-Encoding: gzip
 
 === URLs follow the location and X-Forwarded-Proto
 --- config
-location /sqs/ { queues_sqs_api o/p; }
+location /sqs/ { queues_sqs_api o/p; queues_auth off; }
 --- request eval
 ["GET /sqs/?Action=ListQueues", "GET /sqs/?Action=PurgeQueue"]
 --- more_headers
@@ -260,7 +260,7 @@ X-Forwarded-Proto: https
 
 === nginx's own error in XML
 --- config
-location / { queues_sqs_api o/p; client_max_body_size 10; }
+location / { queues_sqs_api o/p; queues_auth off; client_max_body_size 10; }
 --- request
 POST /
 Action=ListQueues
@@ -273,7 +273,7 @@ Content-Type: text/xml
 
 === nginx's own error in JSON
 --- config
-location / { queues_sqs_api o/p; return 503; }
+location / { queues_sqs_api o/p; queues_auth off; return 503; }
 --- request
 POST /
 {}
@@ -288,7 +288,7 @@ x-amzn-query-error: ServiceUnavailable;Receiver
 
 === an invalid parameter of the directive
 --- config
-location / { queues_sqs_api o/p unenforced=on; }
+location / { queues_sqs_api o/p unenforced=on; queues_auth off; }
 --- request
 GET /
 --- must_die

@@ -22,14 +22,15 @@ my %sqs = NgxQueues::Sqs::server_options();
 
 sub with_limit {
     my ($name, $directives, $steps) = @_;
+    my ($limit, $auth) = $directives =~ /\A(.*?)(queues_auth off;|)\z/s;
 
     return subtest "$name: $directives" => sub {
         my $server = NgxQueues::Server->new(workers => 2, http => $sqs{http}, locations => <<"END");
-$directives
-location = /           { queues_sqs_api acme/shop; }
-location /v1/          { queues_api; }
-location /v1/projects/ { queues_pubsub_api acme; }
-location /             { queues_queen_api acme/shop; }
+$limit
+location = /           { queues_sqs_api acme/shop; $auth }
+location /v1/          { queues_api; $auth }
+location /v1/projects/ { queues_pubsub_api acme; $auth }
+location /             { queues_queen_api acme/shop; $auth }
 END
         $steps->($server, $server->client(headers => { Connection => 'close' }));
         $server->finish;

@@ -175,8 +175,8 @@ ngx_uint_t ngx_queues_api_enqueue_fits(ngx_queues_api_enqueue_t *conf,
 
 ngx_queues_param_reader_t  ngx_queues_api_set_header_parse;
 
-/* Warns of the location's "proxy_set_header", which would not be applied. */
-void ngx_queues_api_set_header_check(ngx_conf_t *cf,
+/* Rejects the location's "proxy_set_header", which would not be applied. */
+ngx_int_t ngx_queues_api_set_header_check(ngx_conf_t *cf,
     ngx_queues_api_enqueue_t *enqueue);
 
 /* What replaces or removes the header with this name, or NULL. */

@@ -147,13 +147,13 @@ ngx_queues_api_enqueue_read_deduplication(ngx_conf_t *cf,
         }
     }
 
-    ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+    ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
                        "\"deduplication_id=%V\" in \"queues_enqueue\" is "
                        "constant, so requests after the first are discarded as "
                        "duplicates: use a variable, as in "
                        "\"deduplication_id=$%s%V\"", value, prefix, &name);
 
-    return ngx_queues_param_complex(cf, param, value, field);
+    return NGX_CONF_ERROR;
 }
 
 
@@ -203,7 +203,7 @@ static const ngx_queues_param_t  ngx_queues_api_enqueue_params[] = {
 static char *
 ngx_queues_api_enqueue_response_check(ngx_queues_api_enqueue_t *enqueue)
 {
-    ngx_uint_t  has_body;
+    ngx_uint_t  has_body, waits;
 
     static ngx_http_complex_value_t  empty = { .value = ngx_string("") };
 
@@ -221,17 +221,23 @@ ngx_queues_api_enqueue_response_check(ngx_queues_api_enqueue_t *enqueue)
         enqueue->body = &empty;
     }
 
-    enqueue->reports_error = enqueue->status >= NGX_HTTP_INTERNAL_SERVER_ERROR;
+    waits = enqueue->reply && enqueue->reply->wait;
 
-    if (enqueue->reports_error
-        && (enqueue->reply == NULL || enqueue->reply->wait == 0))
-    {
-        return "would respond to every request with an error; add a "
-               "\"reply=\" above 0, or specify a \"status=\" of 200 to 204";
-    }
+    /*
+     * A client takes 202 for success.  But "body=" is a chosen response, and a
+     * webhook's provider would repeat its request after an error.
+     */
 
     if (enqueue->status == 0) {
-        enqueue->status = NGX_HTTP_ACCEPTED;
+        enqueue->status = (waits && !enqueue->body && !enqueue->verifier.name.len)
+                          ? NGX_HTTP_GATEWAY_TIME_OUT : NGX_HTTP_ACCEPTED;
+    }
+
+    enqueue->reports_error = enqueue->status >= NGX_HTTP_INTERNAL_SERVER_ERROR;
+
+    if (enqueue->reports_error && !waits) {
+        return "would respond to every request with an error; add a "
+               "\"reply=\" above 0, or specify a \"status=\" of 200 to 204";
     }
 
     if (enqueue->type.len == 0) {
@@ -428,7 +434,9 @@ ngx_queues_api_enqueue_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
             }
         }
 
-        ngx_queues_api_set_header_check(cf, enqueue);
+        if (ngx_queues_api_set_header_check(cf, enqueue) != NGX_OK) {
+            return NGX_ERROR;
+        }
 
         group_rule = ngx_queues_api_enqueue_group_link(qmcf, enqueue);
 

@@ -110,34 +110,19 @@ ngx_queues_api_set_header_replaces(ngx_queues_api_enqueue_t *conf,
 }
 
 
-/* The proxy module's configuration is private, but its directives are not. */
-
 static ngx_array_t *
 ngx_queues_api_set_header_proxy_lines(ngx_conf_t *cf, void **block)
 {
-    ngx_module_t  **module;
-    ngx_command_t  *cmd;
+    ngx_array_t  **lines;
 
-    for (module = cf->cycle->modules; *module; module++) {
-        if (ngx_strcmp((*module)->name, "ngx_http_proxy_module") != 0) {
-            continue;
-        }
+    lines = ngx_queues_conf_proxy_setting(cf, block, "proxy_set_header",
+                                          ngx_conf_set_keyval_slot);
 
-        for (cmd = (*module)->commands; cmd->name.len; cmd++) {
-            if (ngx_queues_text_is(&cmd->name, "proxy_set_header")
-                && cmd->set == ngx_conf_set_keyval_slot)
-            {
-                return *(ngx_array_t **)
-                       ((u_char *) block[(*module)->ctx_index] + cmd->offset);
-            }
-        }
-    }
-
-    return NULL;
+    return lines ? *lines : NULL;
 }
 
 
-void
+ngx_int_t
 ngx_queues_api_set_header_check(ngx_conf_t *cf, ngx_queues_api_enqueue_t *enqueue)
 {
     ngx_queues_conf_loc_t *qlcf = enqueue->qlcf;
@@ -153,19 +138,23 @@ ngx_queues_api_set_header_check(ngx_conf_t *cf, ngx_queues_api_enqueue_t *enqueu
     if (lines == NULL
         || lines == ngx_queues_api_set_header_proxy_lines(cf, qlcf->outer_block))
     {
-        return;
+        return NGX_OK;
     }
 
     for (i = 0, line = lines->elts; i < lines->nelts; i++, line++) {
         if (!ngx_queues_api_set_header_replaces(enqueue, &line->key)) {
-            ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+            ngx_log_error(NGX_LOG_EMERG, cf->log, 0,
                           "\"proxy_set_header %V\" does not apply to the "
                           "requests that \"queues_enqueue %V\" stores: move "
                           "it to the push target or, if it needs a variable of "
-                          "this location, use \"set_header=NAME:VALUE\"",
+                          "this location, use \"set_header=NAME:VALUE\"; if an "
+                          "\"if\" block needs it, move it to \"server\"",
                           &line->key, &enqueue->address.path);
+            return NGX_ERROR;
         }
     }
+
+    return NGX_OK;
 }
 
 

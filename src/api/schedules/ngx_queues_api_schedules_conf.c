@@ -31,7 +31,7 @@ const ngx_command_t  ngx_queues_api_schedule_commands[] = {
 
 
 static ngx_int_t
-ngx_queues_api_schedule_warn_of_days(ngx_conf_t *cf, ngx_str_t *expression)
+ngx_queues_api_schedule_check_days(ngx_conf_t *cf, ngx_str_t *expression)
 {
     size_t                  size;
     ngx_str_t               either, both, advice;
@@ -60,13 +60,13 @@ ngx_queues_api_schedule_warn_of_days(ngx_conf_t *cf, ngx_str_t *expression)
         return NGX_ERROR;
     }
 
-    ngx_conf_log_error(NGX_LOG_WARN, cf, 0,
+    ngx_conf_log_error(NGX_LOG_EMERG, cf, 0,
                        "\"cron=%V\" in \"queues_schedule\" runs if either day "
                        "field matches, but a crontab requires both: to keep "
                        "either, write \"cron=%V\"; %V",
                        expression, &either, &advice);
 
-    return NGX_OK;
+    return NGX_ERROR;
 }
 
 
@@ -85,7 +85,7 @@ ngx_queues_api_schedule_cron(ngx_conf_t *cf, const ngx_queues_param_t *param,
         return rule;
     }
 
-    return ngx_queues_api_schedule_warn_of_days(cf, value) == NGX_OK
+    return ngx_queues_api_schedule_check_days(cf, value) == NGX_OK
            ? NULL : NGX_CONF_ERROR;
 }
 
