@@ -120,6 +120,10 @@ subtest 'requests that mark nothing' => sub {
     send_to($path, $job, Authorization => undef) for 1 .. 3;
     is(problems($path), '', 'before the queue existed, or without a credential');
 
+    $client->post("$path/messages", { %$job, key => 'k', replaces => '01890000-0000-7000-8000-000000000000' })
+        for 1 .. 4;
+    is(problems($path), '', 'lost races for a job key');
+
     is($client->post('/small', 'x' x 2000)->{status}, 200, 'a fallback location responds');
     is(problems('queues/small'), '', 'which is no rejection');
 };

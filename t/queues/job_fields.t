@@ -1,4 +1,4 @@
-# The settings and fields of priorities, finished jobs, progress and keepUnfinished.
+# The settings and fields of priorities, finished jobs, progress, keepUnfinished and replaces.
 
 use strict;
 use warnings;
@@ -81,6 +81,44 @@ __DATA__
  (main::invalid(priority => 'priorities')) x 2, main::invalid('messages[1].priority', 'priorities'),
  main::invalid(priority => 'combined'), main::invalid(key => 'FIFO'), 'from 1 to 9', 'with a group',
  ('"messages":\[\]') x 2]
+
+=== replaces is rejected wherever it cannot apply
+--- request eval
+my $job = qq{"body":"x","key":"k","replaces":"$::id"};
+
+[(map { main::post('/jobs/messages', qq{"body":"x","key":"k","replaces":$_}) }
+      '""', 7, '["x"]', '"' . 'x' x 36 . '"', qq{"$::id "}),
+ main::post('/jobs/messages', qq{"body":"x","replaces":"$::id"}),
+ (map { main::post('/jobs/messages', qq{$job,"ifExists":"$_"}) } qw/keep keepUnfinished/),
+ main::post('/jobs/messages', qq/"messages":[{$job}]/),
+ main::post('/jobs/messages', qq/"messages":[{"body":"x"},{$job}]/),
+ main::post('/jobs/messages', qq/"replaces":"$::id","messages":[{"body":"x","key":"k"}]/),
+ main::post('/jobs/messages/import', qq/"messages":[{"body":"x","replaces":"$::id"}]/),
+ (map { main::post('/f/messages', $_) } $job, qq{$job,"groupId":"g"}),
+ main::post('/f/messages', qq{"body":"x","groupId":"g","deduplicationId":"d","replaces":"$::id"}),
+ map { "GET $::queues/$_/messages" } qw/jobs f/]
+--- error_code eval
+[(400) x 15, 200, 200]
+--- response_body_like eval
+[(main::invalid(replaces => 'must be a messageId')) x 5, main::invalid(replaces => 'needs ..key'),
+ (main::invalid(replaces => 'ifExists')) x 2,
+ (map { main::invalid("messages[$_].replaces", 'batch') } 0, 1), main::invalid(replaces => 'combined'),
+ 'Unknown field.*replaces', (main::invalid(key => 'FIFO')) x 2, main::invalid(replaces => 'needs ..key'),
+ ('"messages":\[\]') x 2]
+
+=== replaces names the cause of a conflict, and stores nothing
+--- request eval
+my $send = main::post('/swap/messages', qq{"body":"new","key":"k","replaces":"$::id"});
+
+[main::post('', '"name":"swap"'), $send, main::post('/swap/messages', '"body":"old","key":"k"'), $send,
+ "GET $::queues/swap/messages"]
+--- error_code eval
+[201, 409, 201, 409, 200]
+--- response_body_like eval
+my ($none, $other) = map { qq{"failed_precondition".*the key has $_.*Nothing was stored.*"field":"replaces"} }
+    qw/none another/;
+
+['swap', $none, '"messageId":"[^"]+"\}', $other, '"messages":\[\{(?!.*"new").*"body":"old"']
 
 === priority 0 needs no setting, and leaves no attribute
 --- request eval

@@ -20,7 +20,7 @@ my %secrets = map { $_ => 'qk_' . substr(sha256_hex($_), 0, 32) } qw/sender repl
 my $server = NgxQueues::Server->new(
     workers => 2,
     http => "queues_backlog_path $dir min_free=0; queues_backlog o/disk disk after=0;"
-            . 'queues_backlog o/compress compress after=0;',
+            . 'queues_backlog o/swapped disk after=0; queues_backlog o/compress compress after=0;',
     server => 'location = /sqs { queues_sqs_api o/p; queues_auth off; }',
     keys => [sha256_hex($secrets{sender}) . ' sender queues.messages.send *',
              sha256_hex($secrets{replacer})
@@ -162,6 +162,79 @@ subtest 'with deduplication' => sub {
 
     $queue->ack($queue->drain);
     is_deeply([$once->(keep('d'))], [$kept], 'also if the kept message has left since');
+};
+
+# Returns the response to a send that replaces only the earlier message.
+sub swap {
+    my ($queue, $earlier, $job, @options) = @_;
+
+    return $queue->post('/messages', { %$job, replaces => $earlier->{messageId} }, @options);
+}
+
+for ([p => {}], [p => { priorities => \1 }, priority => 3], [p => { fairGroups => \1 }, groupId => 'g'],
+     [p => { maxBacklog => 1 }, ifExists => 'replace'], [compress => {}], [swapped => {}])
+{
+    my ($project, $settings, @fields) = @$_;
+
+    subtest "replaces in o/$project, with the fields (@fields)" => sub {
+        my $queue = queue(project => "o/$project", %$settings);
+        my ($first, $later, $now, $late) = map { job($_->[0] x 2000, delaySeconds => $_->[1], @fields) }
+            [a => 600], [b => 3600], [c => 0], [d => 0];
+        my ($read) = sent($queue, $first);
+        my ($moved) = @{ swap($queue, $read, $later)->{json}{messages} };
+
+        is(marks($moved), 'replaced', 'the message that was read');
+        is(outcome(swap($queue, $read, $late)), '409 replaces', 'but only once');
+        is(scalar files("$dir/o/swapped"), 2, 'which writes no file') if $project eq 'swapped';
+        is(bodies(by_key($queue)) . $queue->counts, "$later->{body}0 0 1", 'and changes nothing');
+
+        my ($due) = @{ swap($queue, { messageId => uc $moved->{messageId} }, $now)->{json}{messages} };
+        my ($running) = $queue->receive;
+
+        is($running->{body}, $now->{body}, 'an id in upper case');
+        is(outcome(swap($queue, $due, $late)), '409 replaces', 'not a received message');
+        $queue->postpone(600, $running);
+        is(swap($queue, $due, $late)->{status}, 201, 'unless its attempt was unused');
+        is(bodies($queue->drain), $late->{body}, 'only the last one is delivered');
+    };
+}
+
+subtest 'replaces needs the same key, in the same queue' => sub {
+    my ($queue, $other) = (queue(), queue());
+    my ($read, $neighbor) = sent($queue, job('a'), job('b', key => 'j'));
+
+    sent($other, job('a'));
+    is(outcome(swap($queue, $neighbor, job('c'))), '409 replaces', "another key's message");
+    is(outcome(swap($other, $read, job('c'))), '409 replaces', "another queue's");
+    cancel($queue, 'k');
+    is(outcome(swap($queue, $read, job('c'))) . ' ' . $queue->counts, '409 replaces 1 0 0', 'a deleted one');
+};
+
+subtest 'replaces with an Idempotency-Key' => sub {
+    for my $slot ([], ['Idempotency-Slot' => 's']) {
+        my $queue = queue();
+        my @once = (headers => { 'Idempotency-Key' => 'i', @$slot });
+        my @read = map { sent($queue, job($_)) } qw/a b/;
+
+        is(swap($queue, $read[0], job('c'), @once)->{status}, 409, 'a conflict');
+
+        my @sent = map { @{ swap($queue, $read[1], job('c'), @once)->{json}{messages} } } 1, 2;
+
+        is(marks(@sent), 'replaced duplicate', 'leaves the key unused, and a retry succeeds');
+        is($sent[1]{messageId}, $sent[0]{messageId}, "with the replacement's id");
+        is(swap($queue, $read[0], job('c'), @once)->{status}, 409, 'another id is no retry');
+    }
+};
+
+subtest 'concurrent sends with replaces' => sub {
+    my $queue = queue();
+    my ($read) = sent($queue, job('a'));
+    my @sends = map {
+        $client->start(POST => $queue->path('/messages'), job("b$_", replaces => $read->{messageId}))
+    } 1 .. 40;
+
+    is_deeply([sort map { $_->response->{status} } @sends], [201, (409) x 39], 'one succeeds');
+    is($queue->counts, '1 0 0', 'and one message remains');
 };
 
 subtest 'a full queue' => sub {

@@ -111,9 +111,13 @@ ngx_queues_api_send_failed(ngx_queues_api_t *api, ngx_queues_api_told_t *told)
 
     qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
 
-    /* scanners, and sends to a resource that does not exist, mark nothing */
+    /*
+     * scanners, sends to a resource that does not exist, and sends whose own
+     * condition is false mark nothing
+     */
 
     if (told->error == NGX_QUEUES_API_METHOD_NOT_ALLOWED
+        || told->error == NGX_QUEUES_API_FAILED_PRECONDITION
         || told->error == NGX_QUEUES_API_QUEUE_NOT_FOUND
         || told->error == NGX_QUEUES_API_NOT_FOUND
         || (!qlcf->keyless && api->principal == NULL

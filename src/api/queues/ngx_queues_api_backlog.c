@@ -39,37 +39,6 @@ const ngx_queues_api_route_t  ngx_queues_api_backlog_routes[] = {
 };
 
 
-/* Responds with 409, whose code only these routes have. */
-
-static void
-ngx_queues_api_backlog_reject(ngx_queues_api_t *api, const char *fmt, ...)
-{
-    u_char                 *end, text[NGX_QUEUES_API_MESSAGE_MAX];
-    va_list                 args;
-    ngx_queues_json_t       out;
-    ngx_queues_api_told_t   error;
-
-    static const ngx_str_t  code = ngx_string("failed_precondition");
-
-    va_start(args, fmt);
-    end = ngx_vslprintf(text, text + sizeof(text), fmt, args);
-    va_end(args);
-
-    error = (ngx_queues_api_told_t) {
-        .error = NGX_QUEUES_API_FAILED_PRECONDITION,
-        .status = NGX_HTTP_CONFLICT, .code = code,
-        .message = { end - text, text }, .request = api->op->request
-    };
-
-    api->op->note->error = &code;
-
-    ngx_queues_api_json(api, &out, 0);
-    ngx_queues_api_default_error(&out, api, &error);
-
-    (void) ngx_queues_api_respond(api, error.status, &out);
-}
-
-
 static ngx_int_t
 ngx_queues_api_backlog_require_directory(ngx_queues_api_t *api)
 {
@@ -77,11 +46,10 @@ ngx_queues_api_backlog_require_directory(ngx_queues_api_t *api)
         return NGX_OK;
     }
 
-    ngx_queues_api_backlog_reject(api, "This node has no backlog directory. "
-                                  "Send the request to a node with "
-                                  "\"queues_backlog_path\".");
-
-    return NGX_ERROR;
+    return ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, NULL,
+                                "This node has no backlog directory. Send the "
+                                "request to a node with "
+                                "\"queues_backlog_path\".");
 }
 
 
@@ -106,7 +74,7 @@ ngx_queues_api_backlog_report_adoption(ngx_queues_api_t *api,
     }
 
     if (verdict->unseen) {
-        ngx_queues_api_backlog_reject(api,
+        ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, NULL,
             "This node's backlog directory lacks the latest writes of running "
             "nodes (%uL of them; %uL others were dismissed). Mount one "
             "directory on every node, or stop the nodes that have another. If "
@@ -174,14 +142,14 @@ ngx_queues_api_backlog_explain(ngx_queues_api_t *api,
         ngx_queues_api_backlog_unavailable(api, verdict->problem);
 
     } else if (verdict->foreign) {
-        ngx_queues_api_backlog_reject(api,
+        ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, NULL,
             "No folder can be removed, because another deployment uses the "
             "backlog directory, or Redis was restored or emptied. Once only "
             "this deployment uses it, and Redis has the right data, run "
             "\"queuectl backlog adopt\".");
 
     } else if (verdict->unseen) {
-        ngx_queues_api_backlog_reject(api,
+        ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, NULL,
             "No folder can be removed, because the backlog directory lacks the "
             "latest writes of other nodes. If a node has just started, retry "
             "in a minute. Otherwise mount one directory on every node. If it "
@@ -189,7 +157,7 @@ ngx_queues_api_backlog_explain(ngx_queues_api_t *api,
             "adopt\".");
 
     } else {
-        ngx_queues_api_backlog_reject(api,
+        ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, NULL,
             "No folder can be removed yet. After a start, a failover or an "
             "adoption, a node waits for proof that no other deployment uses "
             "the backlog directory. Retry in two minutes.");
@@ -238,7 +206,7 @@ ngx_queues_api_backlog_remove_if_forgotten(ngx_queues_survey_t *survey)
         ngx_queues_api_backlog_unavailable(api, survey->problem);
 
     } else if (survey->batch->n == 0) {
-        ngx_queues_api_backlog_reject(api,
+        ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, NULL,
             "The folder is not forgotten: Redis knows it, or it is less than a "
             "minute old. Run \"queuectl backlog check\" again.");
 

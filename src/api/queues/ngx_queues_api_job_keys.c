@@ -73,6 +73,46 @@ ngx_queues_api_read_job_key(ngx_queues_api_input_t *key,
 }
 
 
+ngx_int_t
+ngx_queues_api_read_replaces(ngx_queues_api_input_t *in,
+    ngx_queues_store_send_t *message)
+{
+    u_char     uuid[NGX_QUEUES_BASE_UUID_SIZE];
+    ngx_str_t  id;
+
+    if (message->if_exists != NGX_QUEUES_IF_EXISTS_REPLACE) {
+        return ngx_queues_api_reject(in, message->job_key.len
+                                         ? "needs \"ifExists\" to be "
+                                           "\"replace\" or omitted"
+                                         : "needs \"key\"");
+    }
+
+    id.len = 0;
+    id.data = ngx_queues_api_alloc(in->api, NGX_QUEUES_BASE_UUID_LEN);
+    if (id.data == NULL) {
+        return NGX_ERROR;
+    }
+
+    if (in->value.type == NGX_QUEUES_BASE_JSON_STRING
+        && ngx_queues_base_json_decoded_length(&in->value.raw)
+           == NGX_QUEUES_BASE_UUID_LEN)
+    {
+        id.len = ngx_queues_base_json_decode(id.data, &in->value.raw) - id.data;
+    }
+
+    if (ngx_queues_base_uuid_parse(&id, uuid) != NGX_OK) {
+        return ngx_queues_api_reject(in, "must be a messageId (a UUID)");
+    }
+
+    /* Redis compares it as text */
+
+    ngx_strlow(id.data, id.data, id.len);
+    message->replaces = id;
+
+    return NGX_OK;
+}
+
+
 static ngx_uint_t
 ngx_queues_api_may_replace_in(ngx_queues_api_t *api, ngx_str_t *name)
 {

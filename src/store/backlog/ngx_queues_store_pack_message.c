@@ -108,6 +108,7 @@ ngx_queues_pack_keep(ngx_pool_t *pool, ngx_queues_store_sending_t *send)
             || ngx_queues_text_keep(pool, &m->id) != NGX_OK
             || ngx_queues_text_keep(pool, &m->token) != NGX_OK
             || ngx_queues_text_keep(pool, &m->job_key) != NGX_OK
+            || ngx_queues_text_keep(pool, &m->replaces) != NGX_OK
             || ngx_queues_text_keep(pool, &m->group) != NGX_OK)
         {
             return NGX_ERROR;

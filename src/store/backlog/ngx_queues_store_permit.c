@@ -60,7 +60,10 @@ ngx_queues_permit_may_be_duplicate(const ngx_queues_store_sending_t *send)
 }
 
 
-/* If its job key is taken, such a message must not arrive packed. */
+/*
+ * If its job key is taken, such a message must not arrive packed.  One that
+ * loses the race for a replacement must write no file.
+ */
 
 static ngx_uint_t
 ngx_queues_permit_depends_on_key(const ngx_queues_store_sending_t *send)
@@ -71,7 +74,9 @@ ngx_queues_permit_depends_on_key(const ngx_queues_store_sending_t *send)
     for (i = 0; send->has_job_keys && i < send->n; i++) {
         m = &send->messages[i];
 
-        if (m->job_key.len && m->if_exists != NGX_QUEUES_IF_EXISTS_REPLACE) {
+        if (m->job_key.len
+            && (m->if_exists != NGX_QUEUES_IF_EXISTS_REPLACE || m->replaces.len))
+        {
             return 1;
         }
     }
