@@ -109,12 +109,15 @@ class Job {
   async changeDelay(delay) {
     if (!this.opts.jobId) throw unsupported("changeDelay() for a job without a jobId")
     const delaySeconds = Math.ceil(checkNumber("the delay", Math.max(delay, 0), 0, Number.MAX_SAFE_INTEGER) / 1000)
-    await this.#store.inOrder(async () => {
-      const message = await this.#store.findUnreceived(this.opts.jobId)
-      if (message?.type !== "delayed" || message.receiveCount > 0) throw unsupported("changeDelay() for a job that is not delayed, or has already run")
-      const messageId = await this.#store.reschedule(message, delaySeconds)
-      if (!messageId) throw new Error(`job ${this.id} has started or was removed, so its delay was not changed`)
-      this.#messageId = messageId
+    this.#messageId = await this.#store.inOrder(async () => {
+      let message = await this.#store.findUnreceived(this.opts.jobId)
+      for (;;) {
+        if (message?.type !== "delayed" || message.receiveCount > 0) throw unsupported("changeDelay() for a job that is not delayed, or has already run")
+        const messageId = await this.#store.reschedule(message, delaySeconds)
+        if (messageId) return messageId
+        message = await this.#store.findUnreceived(this.opts.jobId)
+        if (!message) throw new Error(`job ${this.id} has started or was removed, so its delay was not changed`)
+      }
     })
     this.delay = delay
   }
