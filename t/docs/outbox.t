@@ -56,7 +56,7 @@ ROOT_URLCONF = None
 DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres", "USER": "test",
                          "HOST": os.environ["DATABASE_URL"].partition("host=")[2]}}
 TASKS = {"default": {"BACKEND": "django_outbox.Outbox", "QUEUES": ["default", "plain", "emails", "other"],
-                     "OPTIONS": {"on_commit": True, "queues": {"other": {"project": "o/other"},
+                     "OPTIONS": {"queues": {"other": {"project": "o/other"},
                                  "plain": {"priorities": False, "max_message_bytes": 1024}}}}}
 PYTHON
 

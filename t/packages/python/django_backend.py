@@ -41,8 +41,9 @@ def print_end(task_result, **others):
 
 settings.configure(
     INSTALLED_APPS=["ngx_queues.django", "shop"],
-    DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3",
-                           "NAME": os.environ["TMPDIR"] + "/db"}},
+    DATABASES={alias: {"ENGINE": "django.db.backends.sqlite3",
+                       "NAME": f"{os.environ['TMPDIR']}/{alias}.db"}
+               for alias in ("default", "other")},
     TASKS=tasks_setting(worker={"shutdown_seconds": 3}))
 signals.task_finished.connect(print_end)
 
@@ -159,9 +160,13 @@ class Backend(unittest.TestCase):
                     self.assertEqual(result.enqueued_at < due, hours > 0)
 
     def test_on_commit(self):
-        with transaction.atomic():
+        with with_options(on_commit=False), transaction.atomic():
             self.assertRegex(tasks.repeat.enqueue().id, "^default:.{36}$")
-        with with_options(on_commit=True), transaction.atomic():
+        with transaction.atomic():
+            tasks.repeat.enqueue()
+            async_to_sync(tasks.repeat.aenqueue)()
+            transaction.set_rollback(True)
+        with transaction.atomic():
             kept = tasks.repeat.enqueue()
             with self.assertRaises(ValueError), transaction.atomic():
                 tasks.repeat.enqueue()
@@ -171,7 +176,15 @@ class Backend(unittest.TestCase):
         kept.refresh()
         self.assertEqual(Queue("default").request("GET")["totals"]["sent"], 2)
 
-    @with_options(on_commit=True)
+    def test_on_commit_follows_only_the_default_database(self):
+        with transaction.atomic(using="other"):
+            self.assertTrue(tasks.repeat.enqueue().id)
+        with transaction.atomic():
+            with transaction.atomic(using="other"):
+                result = tasks.repeat.enqueue()
+            self.assertEqual(result.id, "")
+        self.assertTrue(result.id)
+
     def test_on_commit_needs_no_database_outside_a_transaction(self):
         signals.task_enqueued.disconnect(self.on_signal)
         database = connections["default"]
@@ -179,18 +192,31 @@ class Backend(unittest.TestCase):
         with mock.patch.dict(database.settings_dict, NAME=f"{__file__}/db"):
             self.assertTrue(tasks.repeat.enqueue().id)
 
-    @with_options(on_commit=True)
     def test_on_commit_rejects_a_manual_transaction(self):
-        def check():
-            with contextlib.closing(connections["default"]):
-                self.assertRaises(transaction.TransactionManagementError,
-                                  tasks.repeat.enqueue)
+        def check(block=contextlib.nullcontext):
+            with contextlib.closing(connections["default"]), block():
+                self.assertRaisesRegex(transaction.TransactionManagementError,
+                                       '"on_commit": False',
+                                       tasks.repeat.enqueue)
+                with with_options(on_commit=False):
+                    self.assertTrue(tasks.repeat.enqueue().id)
 
         transaction.set_autocommit(False)
         check()
         with mock.patch.dict(connections["default"].settings_dict,
                              AUTOCOMMIT=False):
             check()
+            check(transaction.atomic)  # Django would never run the callback
+
+    def test_on_commit_waits_until_autocommit_returns(self):
+        transaction.set_autocommit(False)
+        with contextlib.closing(connections["default"]):
+            with transaction.atomic():
+                result = tasks.repeat.enqueue()
+            transaction.commit()
+            self.assertEqual(result.id, "")
+            transaction.set_autocommit(True)
+        self.assertTrue(result.id)
 
     def test_messages_of_other_senders(self):
         def send(*job):
@@ -228,6 +254,7 @@ class Backend(unittest.TestCase):
                 backend.worker()
         self.assertRaises(ImproperlyConfigured, backend.worker, "typo")
 
+    @with_options(on_commit=False)
     def test_drain_keeps_the_transaction_of_any_test(self):
         async def async_test():
             return self.finish(await tasks.describe.aenqueue())

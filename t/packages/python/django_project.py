@@ -86,6 +86,19 @@ class Project(unittest.TestCase):
         self.assertEqual(self.value_of("store.tasks.rebuild"),
                          ["urls", "audit.tasks"])
 
+    def test_a_project_needs_no_default_database(self):
+        self.append("settings.py", """
+            DATABASES = {"default": {}, "main": {
+                "ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}}
+        """)
+        self.assertEqual(self.shell("""
+            from django.db import transaction
+            from store.tasks import rebuild
+
+            with transaction.atomic(using="main"):
+                assert rebuild.enqueue().id
+        """).wait(), 0)
+
     def test_a_child_has_no_other_receivers(self):
         self.manage("queues_worker", "--skip-checks", method="spawn")
         self.assertEqual(self.value_of("store.reports.build"), ["audit.tasks"])

@@ -20,8 +20,7 @@ settings.configure(
                            "NAME": ":memory:"}},
     TASKS={"default": {
         "BACKEND": "ngx_queues.django.Backend", "QUEUES": ["default", "slow"],
-        "OPTIONS": {"on_commit": True,
-                    "queues": {"default": {"propagate": propagate}}}}})
+        "OPTIONS": {"queues": {"default": {"propagate": propagate}}}}})
 
 
 def request_of(result):
