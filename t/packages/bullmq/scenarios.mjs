@@ -387,9 +387,10 @@ const SCENARIOS = [{
   difference: "connection",
   async run({ queue, open }) {
     await queue.add("a")
-    return open({ connection: { url: `${process.env.REDIS_URL}/1` } }).count()
+    const count = async () => open({ connection: { url: `${process.env.REDIS_URL}/1` } }).count()
+    return count().catch(({ name }) => name)
   },
-  expected: 0, here: 1,
+  expected: 0, here: "Error",
 }, {
   difference: "add()",
   run: async ({ queue }) => (await queue.add("a")).id.length,
