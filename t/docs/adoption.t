@@ -60,13 +60,17 @@ sub sh {
     return slurp($out);
 }
 
-my ($create, $export) = split /^/, block($page, qr/^export SEND_URL/m);
+my ($create, $export) = split /^(?=export)/m, block($page, qr/^export SEND_URL/m);
 
 sh('creates the queue', <<'END' . $create);
 api() { curl -fsS -H "Authorization: Bearer $QUEUES_KEY" -H 'Content-Type: application/json' "$@"; }
 END
 
 my $queue = NgxQueues::Queue->existing($server, 'o/p', 'migrated');
+
+$queue->send('failed');
+$queue->dead_letter('permanent', $queue->receive);
+is(NgxQueues::Queue->existing($server, 'o/p', 'migrated-dead')->counts, '1 0 0', 'which has a dead-letter queue');
 
 sub move {
     my ($file, $pattern, %urls) = @_;
@@ -84,7 +88,7 @@ sub check_jobs {
     my ($scheduled) = @{ $queue->get('/messages?state=delayed')->{json}{messages} };
     my $due = Time::Piece->strptime($scheduled->{deliverAt} =~ s/(?:\.\d+)?Z//r, '%Y-%m-%dT%T');
 
-    is($queue->counts, '61 0 1', 'the waiting, overdue and scheduled jobs are moved');
+    is($queue->counts, '61 0 2', 'the waiting, overdue and scheduled jobs are moved');
     cmp_ok(abs($due->epoch - time - 86_400), '<', 3600, 'with their due time');
     is_deeply([$scheduled->{attributes}{'job.name'}, decode_json($scheduled->{body})],
               ['Remind', $data], 'name and data');
@@ -114,7 +118,7 @@ subtest Sidekiq => sub {
 ruby -rsidekiq -e '
 def push(job) = Sidekiq::Client.push({ "class" => "Remind", "queue" => "emails", "args" => [7] }.merge(job))
 60.times { push({}) }
-[1, 30].each { |days| push("at" => Time.now.to_f + days * 86400) }
+[1, 365, 401].each { |days| push("at" => Time.now.to_f + days * 86400) }
 push("queue" => "other", "at" => Time.now.to_f + 3600)
 failed = { "class" => "Remind", "queue" => "emails", "args" => [], "jid" => "failed" }
 Sidekiq.redis { |redis| redis.zadd("retry", Time.now.to_f - 60, failed.to_json) }'
@@ -140,7 +144,7 @@ END
 
     sh('adds jobs', sprintf $node, <<'END');
 for (let i = 0; i < 60; i++) await queue.add("Remind", {}, { priority: i % 2 })
-for (const delay of [1, 864e5, 30 * 864e5]) await queue.add("Remind", { user: 7 }, { delay })
+for (const delay of [1, 864e5, 365 * 864e5, 401 * 864e5]) await queue.add("Remind", { user: 7 }, { delay })
 await queue.upsertJobScheduler("nightly", { pattern: "0 3 * * *" })
 await new FlowProducer(options).add({ name: "a", queueName: "emails", children: [{ name: "b", queueName: "emails" }] })
 END
@@ -149,7 +153,10 @@ END
             'console.log((await queue.getJobs()).map((job) => job.name).sort().join())'),
          qr/^Remind,a,b,nightly$/m, 'it stays, as do the flow and the scheduler');
 
-    sh('adds a job with an id', sprintf $node, 'await queue.add("Remind", {}, { jobId: "user-7", attempts: 4 })');
+    sh('adds a job with an id, and a delayed one', sprintf $node, <<'END');
+await queue.add("Remind", {}, { jobId: "user-7", attempts: 4 })
+await queue.add("Remind", {}, { delay: 30 * 864e5 })
+END
     sh('moves jobs to a queue that the package creates', 'node move.mjs emails emails');
 
     my $created = NgxQueues::Queue->existing($server, 'o/p', 'emails');
