@@ -102,7 +102,8 @@ subtest 'the first receive frees the key' => sub {
 };
 
 subtest 'bad input changes nothing' => sub {
-    my ($queue, $fifo) = (queue(maxMessageBytes => 1024), queue(kind => 'fifo'));
+    my $queue = queue(maxMessageBytes => 1024, retentionSeconds => 345_600);
+    my $fifo = queue(kind => 'fifo');
 
     sent($queue, job('a'));
 
