@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # Configurations of the release load in the current build, without a new warning:
-# its examples, and one that has every directive and parameter. docs/upgrading.md has the one break.
+# its examples, and one that has every directive and parameter. docs/upgrading.md has the breaks.
 
 use strict;
 use warnings;

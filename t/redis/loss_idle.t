@@ -18,7 +18,7 @@ my $redis = NgxQueues::RedisServer->new(clock => 1);
 my $server = NgxQueues::Server->new(NgxQueues::Loss::server_options(),
                                     redis => $redis);
 my $loss = NgxQueues::Loss->new($server);
-my $queue = NgxQueues::Queue->new($server);
+my $queue = NgxQueues::Queue->new($server, retentionSeconds => 4 * 86_400);
 
 # Starts a node whose first send deletes the marks that are due. Returns whether the
 # first node's mark is left.
