@@ -5,6 +5,8 @@
 #include "../text/queuectl_out.h"
 
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 
 typedef struct {
@@ -27,6 +29,24 @@ static queuectl_exit_e queuectl_settle_results(queuectl_t *q,
     queuectl_settle_t *s, size_t from, size_t n, queuectl_span_t answer);
 static void queuectl_settle_lose(queuectl_settle_lost_t *lost, const char *why);
 static void queuectl_settle_lost(queuectl_settle_lost_t *lost);
+
+
+queuectl_exit_e
+queuectl_settle_check_stdout(queuectl_t *q)
+{
+    struct stat  output;
+
+    if (queuectl_given(q, "yes")
+        || (fstat(STDOUT_FILENO, &output) == 0
+            && !S_ISFIFO(output.st_mode) && !S_ISSOCK(output.st_mode)))
+    {
+        return QUEUECTL_OK;
+    }
+
+    return queuectl_usage(q, "stdout is a pipe or a socket, so acknowledged "
+                             "messages would be lost if its reader fails; "
+                             "write to a file, or pass --yes");
+}
 
 
 queuectl_exit_e

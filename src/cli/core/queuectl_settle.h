@@ -10,8 +10,12 @@
 
 
 #define QUEUECTL_ACK_HELP                                                     \
-    "--ack acknowledges messages once they are written to stdout. If the\n"   \
-    "reader of a pipe crashes, they can be lost, so write to a file.\n\n"
+    "--ack acknowledges messages once they are written to stdout. If that\n"  \
+    "is a pipe or a socket, it requires --yes.\n\n"
+
+#define QUEUECTL_FLAG_YES_TO_PIPE                                             \
+    { "yes", 'y', QUEUECTL_SWITCH, NULL,                                      \
+      "Acknowledge messages even if stdout is a pipe or a socket" }
 
 
 /* what became of one */
@@ -41,6 +45,13 @@ typedef struct {
                              queuectl_settled_t *s);
 } queuectl_settling_t;
 
+
+/*
+ * Fails if stdout is a pipe or a socket, unless --yes was given.  Readers
+ * buffer, so not even an empty pipe shows that a message was handled.
+ */
+
+queuectl_exit_e queuectl_settle_check_stdout(queuectl_t *q);
 
 /*
  * All n of them, where some are refused the others all the same. Results are

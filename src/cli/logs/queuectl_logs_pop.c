@@ -47,6 +47,7 @@ static const queuectl_flag_t  queuectl_logs_pop_flags[] = {
     { "all", 0, QUEUECTL_SWITCH, NULL,
       "Repeat until no messages remain; requires --ack" },
     QUEUECTL_LOGS_FORM,
+    QUEUECTL_FLAG_YES_TO_PIPE,
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -88,7 +89,9 @@ queuectl_logs_pop(queuectl_t *q)
 
     got = 0;
 
-    rc = queuectl_logs_pop_path(q, &path);
+    rc = queuectl_given(q, "ack") ? queuectl_settle_check_stdout(q)
+                                  : QUEUECTL_OK;
+    rc = rc ? rc : queuectl_logs_pop_path(q, &path);
 
     if (rc == QUEUECTL_OK) {
         rc = queuectl_logs_pop_all(q, path.data, &got);

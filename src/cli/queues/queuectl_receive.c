@@ -63,6 +63,7 @@ static const queuectl_flag_t  queuectl_receive_drain_flags[] = {
       "Maximum number of messages (default: all)" },
     { "raw", 'r', QUEUECTL_SWITCH, NULL,
       "Print only bodies, each followed by a newline" },
+    QUEUECTL_FLAG_YES_TO_PIPE,
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -83,7 +84,8 @@ const queuectl_command_t  queuectl_receive_commands[] = {
       "Receive messages and their receipt handles",
       "An unacknowledged message becomes visible again when its visibility\n"
       "timeout expires.\n\n"
-      QUEUECTL_ACK_HELP
+      "--ack acknowledges messages once they are written to stdout, even if\n"
+      "that is a pipe.\n\n"
       "  queuectl receive orders --max 10 --wait 20s\n"
       "  queuectl receive orders --ack --raw\n"
       "  queuectl receive orders --json | jq -r .receiptHandle\n",
@@ -91,12 +93,11 @@ const queuectl_command_t  queuectl_receive_commands[] = {
 
     { NULL, "drain", "QUEUE", 1, 1, QUEUECTL_API,
       "Receive and acknowledge all visible messages",
-      "Each batch is acknowledged after it is written to stdout. To discard\n"
-      "messages instead, use queuectl queues purge. Exits with 1 if it finds\n"
-      "that a message stays in the queue because its body is lost.\n\n"
-      "If a write fails, the unwritten messages are released without using\n"
-      "an attempt. If the reader of a pipe crashes, written messages can be\n"
-      "lost.\n\n"
+      "Each batch is acknowledged after it is written to stdout. If that is a\n"
+      "pipe or a socket, the command requires --yes. If a write fails, the\n"
+      "unwritten messages are released without using an attempt.\n\n"
+      "To discard messages instead, use queuectl queues purge. Exits with 1\n"
+      "if a message stays in the queue because its body is lost.\n\n"
       "  queuectl drain orders --json > orders.jsonl\n"
       "  queuectl send copy --jsonl --file orders.jsonl\n",
       queuectl_receive_drain_flags, queuectl_receive_drain },
@@ -146,6 +147,7 @@ queuectl_receive_drain(queuectl_t *q)
     queuectl_receive_t  re = { 0 };
 
     rc = queuectl_receive_form(q);
+    rc = rc ? rc : queuectl_settle_check_stdout(q);
 
     if (rc != QUEUECTL_OK) {
         return rc;

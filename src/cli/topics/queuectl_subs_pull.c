@@ -39,6 +39,7 @@ static const queuectl_flag_t  queuectl_subs_pull_flags[] = {
       "Print only the data, byte for byte" },
     { "lines", 'l', QUEUECTL_SWITCH, NULL,
       "Print only the data, with a newline after each message" },
+    QUEUECTL_FLAG_YES_TO_PIPE,
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -79,7 +80,9 @@ queuectl_subs_pull(queuectl_t *q)
     p.most = queuectl_number(q, "max", 1);
     p.wait = queuectl_number(q, "wait", 0);
 
-    rc = queuectl_subs_pull_all(q, &p);
+    rc = queuectl_given(q, "ack") ? queuectl_settle_check_stdout(q)
+                                  : QUEUECTL_OK;
+    rc = rc ? rc : queuectl_subs_pull_all(q, &p);
 
     if (rc == QUEUECTL_OK && p.got == 0) {
         queuectl_note(q, "no messages");
