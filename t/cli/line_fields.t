@@ -98,10 +98,10 @@ for my $source ([qw/messages l/], [qw/pop l/]) {
            qr/warning/, "the output of logs $source->[0] has no unknown field");
 }
 
-$server->finish;
 for my $command (\@send, [qw/topics publish news --jsonl/], [qw/logs push l --jsonl/]) {
     like($cli->run({ stdin => '{"orderId": 1}' }, @$command)->{err},
          qr/the line has no "\w+".* field; use --lines to send each line as/, "@$command");
 }
 
+$server->finish;
 done_testing;

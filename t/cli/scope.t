@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
-# --project cannot choose a Queen location's project, or a Pub/Sub location's organization.
+# A command fails if a Queen location serves another project than the one that is set,
+# or a Pub/Sub location another organization.
 
 use strict;
 use warnings;
@@ -15,11 +16,14 @@ use NgxQueues::Wait;
 my $server = NgxQueues::Server->new(http => 'log_format method $request_method;', locations => <<'END');
 access_log %%DIR%%/methods method;
 queues_auth off;
+location /             { queues_api; }
 location /v1/projects/ { queues_pubsub_api acme; }
 location /api/v1/      { queues_queen_api acme/shop; }
 location /hidden/      { proxy_pass http://127.0.0.1:%%PORT%%/; proxy_hide_header Queues-Scope; }
 location = /closed/api/v1/ { return 444; }
 location /closed/      { proxy_pass http://127.0.0.1:%%PORT%%/; }
+location = /down/api/v1/ { return 502; }
+location /down/        { proxy_pass http://127.0.0.1:%%PORT%%/; proxy_hide_header Queues-Api; }
 location /busy/        { if (!-f %%DIR%%/ready) { return 503; } proxy_pass http://127.0.0.1:%%PORT%%/; }
 END
 my $cli = NgxQueues::Cli->new(server => $server, project => 'acme/shop');
@@ -43,46 +47,68 @@ for my $command (@CONFIRMING) {
 like(run({ env => { QUEUES_KEY => undef } }, qw{logs delete orders --yes -p acme/staging}), qr/\A2 .*nothing was changed/,
      'also without a key');
 
-my $before = methods();
-my $delete = $cli->start({}, qw{logs delete orders --yes -p acme/staging}, -e => $server->url . '/busy');
+my @OTHERS = map { [split] } 'logs push orders 1', 'logs pop orders --group billing', 'logs seek billing orders --to end',
+    'logs configure orders --retention 1h', 'logs list', 'topics create orders', 'topics subscribe orders billing',
+    'snapshots create billing saved', 'subs update billing --retention 1h', 'subs list';
+my @DELETES = map { [$_, qw/delete orders --yes/] } qw/logs topics/;
 
-wait_for { methods() ne $before };
-spurt($server->dir . '/ready', '');
-is($cli->end($delete)->{status}, 2, 'and behind a proxy that is busy at first');
-
-unlike(methods(), qr/POST|DELETE/, 'none has sent its request');
-
-for my $command (map { [split] } 'logs push orders 1', 'logs pop orders --group billing', 'topics create orders',
-                 'topics subscribe orders billing', 'snapshots create billing saved', 'subs update billing --retention 1h --yes')
-{
+for my $command (@OTHERS, @DELETES) {
     my $other = $OTHER{ $command->[0] };
+    my $error = qr{is "\Q$other\E", but .* acme/shop, so nothing was changed\.\nPass --project acme/shop};
 
-    like(run(@$command, -p => $other), qr{\A0 .*warning: .* acts on acme/shop, not on \Q$other\E$}m, "@$command only warns");
+    $cli->ok(qw/config set project/, $other);
+
+    like(run(@$command, -p => $other), qr/\A2 .*command line $error/, "@$command: a flag");
+    like(run({ env => { QUEUES_PROJECT => $other, QUEUES_KEY => $_ } }, @$command), qr/\A2 .*QUEUES_PROJECT $error/,
+         'a variable, with and without a key') for $server->key, undef;
+    like(run({ env => { QUEUES_PROJECT => undef } }, @$command), qr/\A2 .*configuration file $error/, 'the configuration');
 }
 
-like(run(@$_, qw{--yes -p acme/shop}), qr/\A0 (?!.*warning)/s, "@$_ with the right project") for @CONFIRMING;
+$cli->ok(qw/config unset project/);
 
-subtest 'a default project' => sub {
-    my $variable = { env => { QUEUES_PROJECT => 'globex/lab' } };
-    my $file = { env => { QUEUES_PROJECT => undef } };
+like(run({ env => { QUEUES_PROJECT => 'no-slash' } }, qw/logs list/), qr/\A2 .*"no-slash"/, 'an invalid project is another one');
 
-    $cli->ok(qw{config set project globex/lab});
+my %STAGING = (env => { QUEUES_PROJECT => 'acme/staging' });
 
-    for my $default ($variable, $file) {
-        like(run($default, @$_), qr/\A0 .*warning/, "@$_ warns of another organization")
-            for [qw/logs push orders 1/], [qw/topics create orders/];
-        like(($cli->terminal({ %$default, stdin => "n\n" }, qw/topics delete orders/))[1], qr{Delete topic orders in acme/lab},
-             'a question names the real project');
-        like(run($default, $_, qw/delete orders --yes/), qr{\A0 .*warning: .* not on globex/lab}, "$_ delete only warns")
-            for qw/logs topics/;
-    }
+for my $line ('logs delete orders --yes', 'logs push orders 1') {
+    unlink $server->dir . '/ready';
 
-    my $sibling = { env => { QUEUES_PROJECT => 'acme/jobs' } };
+    my $running = $cli->start(\%STAGING, split(' ', $line), -e => $server->url . '/busy');
 
-    like(run($sibling, qw/logs push orders 1/), qr/\A0 (?!.*warning)/s, 'logs in a separate project cause no warning');
-    like(run($sibling, qw/logs delete orders --yes/), qr/\A0 .*warning/, 'except in a delete');
-    like(run({ env => { QUEUES_PROJECT => 'no-slash' } }, qw/logs list/), qr/\A0 /, 'logs ignore an invalid one');
+    wait_for { $cli->err($running) =~ /retrying/ };
+    spurt($server->dir . '/ready', '');
+    is($cli->end($running)->{status}, 2, "$line behind a proxy that is busy at first");
+}
+
+like(run({ env => { QUEUES_PROJECT => 'acme/staging', QUEUES_KEY => $_ } }, qw/logs push orders 1/, -e => $server->url . '/down'),
+     qr/\A5 .*returned 502/, 'a proxy that recovers only after the probe') for $server->key, undef;
+
+unlike(methods(), qr/POST|PUT|PATCH|DELETE/, 'none has sent its request');
+
+subtest 'a bulk command waits for a server that is down' => sub {
+    $server->quit;
+
+    my $running = $cli->start({ %STAGING, stdin => "1\n" }, qw/logs push orders --lines/);
+
+    wait_for { $cli->err($running) =~ /cannot connect/ };
+    $server->start;
+    like($cli->end($running)->{err}, qr/nothing was changed/, 'and then compares the project');
 };
+
+like(run(@$_), qr/\A0 (?!.*warning)/s, "@$_ with the right project") for @OTHERS;
+like(run(@$_, '--yes'), qr/\A0 (?!.*warning)/s, "@$_ with the right project") for @CONFIRMING;
+
+like(run({ env => { QUEUES_PROJECT => 'acme/lab' } }, qw/topics create orders/), qr/\A0 \z/,
+     'Pub/Sub serves every project of its organization');
+like(run(\%STAGING, qw{logs push orders 1 -p acme/shop}), qr/\A0 \z/, 'a flag selects the project of the logs');
+
+for my $key ($server->key, undef) {
+    my %unset = (env => { QUEUES_PROJECT => undef, QUEUES_KEY => $key });
+
+    like(run(\%unset, qw/logs push orders 1/), qr/\A0 \z/, 'logs need no project');
+    like(($cli->terminal({ %unset, stdin => "n\n" }, qw/logs delete orders/))[1], qr{orders in acme/shop},
+         'and a question names the real one');
+}
 
 subtest 'a proxy that hides the scope' => sub {
     my @command = (qw{logs delete orders -p acme/staging}, -e => $server->url . '/hidden');

@@ -250,7 +250,7 @@ $r = $c->run({ env => \%env, command => ['bash', '-c', 'exec "$@" >/dev/full', '
                $c->binary, qw/subs pull sub --ack --raw/] });
 is($r->{status}, 1, 'not written: 1');
 is($r->{err}, "queuectl: cannot write: No space left on device\n", 'is said, once');
-is(join(' ', map { $_->{uri} =~ s/.*://r } $e->wait(1)), 'pull', 'and it comes again');
+is(join(' ', map { $_->{uri} =~ s/.*://r } grep { $_->{method} eq 'POST' } $e->wait(2)), 'pull', 'and it comes again');
 
 # what is sent: a thousand a call
 
@@ -259,7 +259,7 @@ $e->on('*', { body => '{}' });
 $c->ok({ env => \%env, stdin => join '', map { "$_\n" } 1 .. 1001 },
        qw/subs extend sub - --deadline 90s/);
 
-my @sent = map { "$_->{uri} $_->{body}" } $e->wait(2);
+my @sent = map { "$_->{uri} $_->{body}" } grep { $_->{method} eq 'POST' } $e->wait(3);
 
 is($sent[0] =~ tr/,//, 1000, 'a thousand');
 is($sent[1], '/v1/projects/shop/subscriptions/sub:modifyAckDeadline '

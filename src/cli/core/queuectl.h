@@ -65,10 +65,6 @@ typedef struct {
 #define QUEUECTL_KEY        0x04
 #define QUEUECTL_API        (QUEUECTL_ENDPOINT|QUEUECTL_PROJECT|QUEUECTL_KEY)
 
-/* a command for Pub/Sub or Queen that always asks: see queuectl_scope.c */
-
-#define QUEUECTL_CONFIRMS   0x08
-
 
 typedef struct {
     const char             *group;      /* NULL: "queuectl NAME" */
@@ -107,6 +103,7 @@ struct queuectl_s {
     char                      *endpoint;
     const char                *endpoint_from;
     char                      *project;
+    const char                *project_from;
     char                      *key;
     char                      *key_from;
     char                      *cacert;

@@ -94,10 +94,11 @@ queuectl_config_endpoint(queuectl_t *q, queuectl_settings_t *s)
 static queuectl_exit_e
 queuectl_config_project(queuectl_t *q, queuectl_settings_t *s)
 {
-    const char  *slash, *from;
+    const char  *slash;
 
     q->project = queuectl_config_choose(q, "project", "QUEUES_PROJECT",
-                                        s->values[QUEUECTL_SET_PROJECT], &from);
+                                        s->values[QUEUECTL_SET_PROJECT],
+                                        &q->project_from);
 
     /* the commands for logs only compare it with the location's project */
 
@@ -116,7 +117,8 @@ queuectl_config_project(queuectl_t *q, queuectl_settings_t *s)
         || strstr(q->project, "\u2019"))
     {
         queuectl_error("the project from %s contains quotes: %s\n"
-                       "Remove them, as in acme/shop", from, q->project);
+                       "Remove them, as in acme/shop", q->project_from,
+                       q->project);
         return QUEUECTL_USAGE;
     }
 
@@ -126,7 +128,8 @@ queuectl_config_project(queuectl_t *q, queuectl_settings_t *s)
         || strchr(slash + 1, '/'))
     {
         queuectl_error("invalid project from %s: %s\n"
-                       "Use ORG/PROJECT, such as acme/shop", from, q->project);
+                       "Use ORG/PROJECT, such as acme/shop", q->project_from,
+                       q->project);
         return QUEUECTL_USAGE;
     }
 

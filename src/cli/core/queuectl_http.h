@@ -66,13 +66,9 @@ void queuectl_http_free(queuectl_answer_t *a);
 
 queuectl_exit_e queuectl_identify(queuectl_t *q);
 
-/* queuectl_scope.c: whether the command fails if its scope is not --project */
-
-int queuectl_scope_must_match(queuectl_t *q);
-
 /*
- * Makes q->project the project that the command really acts on.  Without a
- * scope, that is NULL for logs.
+ * queuectl_scope.c: makes q->project the project that the command really acts
+ * on, and fails if another one is set.  Without a scope, that is NULL for logs.
  */
 
 queuectl_exit_e queuectl_scope_apply(queuectl_t *q, const char *scope);

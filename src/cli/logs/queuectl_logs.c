@@ -84,7 +84,7 @@ const queuectl_command_t  queuectl_logs_commands[] = {
       "Show a queue's options, partitions and groups",
       NULL, queuectl_logs_get_flags, queuectl_logs_get },
 
-    { "logs", "delete", "QUEUE", 1, 1, QUEUECTL_LOGS_API|QUEUECTL_CONFIRMS,
+    { "logs", "delete", "QUEUE", 1, 1, QUEUECTL_LOGS_API,
       "Delete a queue with its messages, groups and dead letters",
       "Asks for confirmation unless you pass --yes.\n",
       queuectl_yes_flags, queuectl_logs_delete },

@@ -54,8 +54,7 @@ const queuectl_command_t  queuectl_logs_groups_commands[] = {
       "  queuectl logs seek billing orders --to end --partition acct-42\n",
       queuectl_logs_seek_flags, queuectl_logs_seek },
 
-    { "logs", "delete-group", "GROUP [QUEUE]", 1, 2,
-      QUEUECTL_LOGS_API|QUEUECTL_CONFIRMS,
+    { "logs", "delete-group", "GROUP [QUEUE]", 1, 2, QUEUECTL_LOGS_API,
       "Delete a consumer group from one queue or all",
       "The next pop with this name starts a new group. Asks for confirmation\n"
       "unless you pass --yes.\n",

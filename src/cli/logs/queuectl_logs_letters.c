@@ -59,8 +59,7 @@ const queuectl_command_t  queuectl_logs_letters_commands[] = {
       "  queuectl logs retry orders 66d38ac9-...:order-1\n",
       queuectl_logs_retry_flags, queuectl_logs_retry },
 
-    { "logs", "purge-dead", "QUEUE [LETTER...]", 1, -1,
-      QUEUECTL_LOGS_API|QUEUECTL_CONFIRMS,
+    { "logs", "purge-dead", "QUEUE [LETTER...]", 1, -1, QUEUECTL_LOGS_API,
       "Delete some or all of a queue's dead letters",
       "Without LETTER, deletes all of them. The original messages stay in\n"
       "the log. Asks for confirmation unless you pass --yes.\n",

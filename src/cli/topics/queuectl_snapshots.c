@@ -30,7 +30,7 @@ static const queuectl_flag_t  queuectl_snapshots_seek_flags[] = {
 
 
 const queuectl_command_t  queuectl_snapshots_commands[] = {
-    { "subs", "seek", "SUBSCRIPTION", 1, 1, QUEUECTL_API|QUEUECTL_CONFIRMS,
+    { "subs", "seek", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
       "Seek a subscription to a time or a snapshot",
       "Messages published before that time are marked as acknowledged. Later\n"
       "messages are redelivered if they are still retained. To retain\n"
@@ -56,7 +56,7 @@ const queuectl_command_t  queuectl_snapshots_commands[] = {
     { "snapshots", "get", "SNAPSHOT", 1, 1, QUEUECTL_API, "Show a snapshot",
       NULL, NULL, queuectl_topics_get },
 
-    { "snapshots", "delete", "SNAPSHOT", 1, 1, QUEUECTL_API|QUEUECTL_CONFIRMS,
+    { "snapshots", "delete", "SNAPSHOT", 1, 1, QUEUECTL_API,
       "Delete a snapshot", "Asks for confirmation unless you pass --yes.\n",
       queuectl_yes_flags, queuectl_topics_delete },
 

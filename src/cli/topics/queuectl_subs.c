@@ -73,12 +73,12 @@ const queuectl_command_t  queuectl_subs_commands[] = {
       "  queuectl subs update billing --min-backoff 5s --max-backoff 5m\n",
       queuectl_subs_update_flags, queuectl_subs_update },
 
-    { "subs", "delete", "SUBSCRIPTION", 1, 1, QUEUECTL_API|QUEUECTL_CONFIRMS,
+    { "subs", "delete", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
       "Delete a subscription and its messages",
       "Asks for confirmation unless you pass --yes.\n",
       queuectl_yes_flags, queuectl_topics_delete },
 
-    { "subs", "detach", "SUBSCRIPTION", 1, 1, QUEUECTL_API|QUEUECTL_CONFIRMS,
+    { "subs", "detach", "SUBSCRIPTION", 1, 1, QUEUECTL_API,
       "Permanently detach a subscription from its topic",
       "The subscription loses its messages and receives no new ones. It\n"
       "cannot be reattached. Asks for confirmation unless you pass --yes.\n",

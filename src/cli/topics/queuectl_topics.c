@@ -47,7 +47,7 @@ const queuectl_command_t  queuectl_topics_commands[] = {
                                     "values.\n",
       queuectl_topics_update_flags, queuectl_topics_topic_update },
 
-    { "topics", "delete", "TOPIC", 1, 1, QUEUECTL_API|QUEUECTL_CONFIRMS,
+    { "topics", "delete", "TOPIC", 1, 1, QUEUECTL_API,
       "Delete a topic",
       "Its subscriptions keep their messages but receive no new ones. Asks\n"
       "for confirmation unless you pass --yes.\n",
