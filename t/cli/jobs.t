@@ -214,10 +214,12 @@ subtest 'finished jobs' => sub {
 
     my (undef, $screen) = $cli->terminal({ stdin => "n\n" }, qw/queues update kept --finished-retention 0/);
 
-    like($screen, qr/Remove those records.*cancelled/s, 'a shorter retention asks on a terminal');
+    like($screen, qr/removes all records of finished jobs\..*cancelled/s, 'a shorter retention asks on a terminal');
     is(out('peek kept -s finished'), $list, 'and "n" keeps the records');
     unlike(outcome('queues update kept --finished-retention 2d'), qr/warning/, 'a longer one does not warn');
-    like(outcome('queues update kept --finished-retention 30'), qr/^0 .*over 30s ago/s, 'a script gets a warning');
+    like(outcome('queues update kept --finished-retention 30'), qr/^2 .*older than 30s.*pass --yes/s, 'a script needs --yes');
+    is(out('peek kept -s finished'), $list, 'and keeps the records without it');
+    like(outcome('queues update kept --finished-retention 30 --yes'), qr/^0 /, '--yes');
 
     $endpoint->on('*', { body => '{"state":"visible"}' }, { body => '{"state":"deleted","finishedAt":"now"}' });
     is($mock->ok(qw/messages get kept --wait 1h --json/, $text)->{json}[0]{state}, 'deleted',

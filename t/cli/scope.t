@@ -48,7 +48,7 @@ like(run({ env => { QUEUES_KEY => undef } }, qw{logs delete orders --yes -p acme
      'also without a key');
 
 my @OTHERS = map { [split] } 'logs push orders 1', 'logs pop orders --group billing', 'logs seek billing orders --to end',
-    'logs configure orders --retention 1h', 'logs list', 'topics create orders', 'topics subscribe orders billing',
+    'logs configure orders --lease-time 1h', 'logs list', 'topics create orders', 'topics subscribe orders billing',
     'snapshots create billing saved', 'subs update billing --retention 1h', 'subs list';
 my @DELETES = map { [$_, qw/delete orders --yes/] } qw/logs topics/;
 

@@ -52,7 +52,7 @@ is($c->ok(qw/topics list --json/)->{out},
 $c->ok(qw/topics update orders --retention 1h --label a=b/);
 is($c->ok(qw/topics get orders/)->{out},
    "Topic      orders\nRetention  1h\nLabels     a=b\n", 'update');
-$c->ok(qw/topics update orders --no-retention/);
+$c->ok(qw/topics update orders --no-retention --yes/);
 is($c->ok(qw/topics get orders/)->{out},
    "Topic      orders\nRetention  -\nLabels     a=b\n", 'what is not named stays');
 $c->ok(qw/topics update orders --no-labels/);
@@ -142,7 +142,7 @@ is($c->ok(qw/subs list --names/)->{out}, "all\nhook\none\ntwo\n", 'names');
 my %all = %{ $c->ok(qw/subs get all --json/)->{json}[0] };
 
 $r = $c->ok(qw/subs update all --ack-deadline 20 --max-delivery-attempts 9
-               --max-backoff 3m --retain-acked off --no-expiration --json/);
+               --max-backoff 3m --retain-acked off --no-expiration --json --yes/);
 delete $all{retainAckedMessages};
 $all{deadLetterPolicy}{maxDeliveryAttempts} = 9;
 $all{retryPolicy}{maximumBackoff} = '180s';

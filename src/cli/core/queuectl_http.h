@@ -73,6 +73,10 @@ queuectl_exit_e queuectl_identify(queuectl_t *q);
 
 queuectl_exit_e queuectl_scope_apply(queuectl_t *q, const char *scope);
 
+/* for a confirmation question; a proxy can hide the header that names it */
+#define queuectl_scope_name(q)                                                \
+    ((q)->project ? (q)->project : "this endpoint's project")
+
 
 /* queuectl_error.c: says what went wrong and what to do next */
 
@@ -89,19 +93,6 @@ void queuectl_range_restate(queuectl_t *q, queuectl_buf_t *message);
 /* the field that is to blame, where the answer names one */
 
 int queuectl_http_blamed(queuectl_answer_t *a, queuectl_buf_t *field);
-
-
-/* queuectl_retention.c: "current" has the first argument's "counts" */
-
-#define QUEUECTL_RETENTION_HELP                                               \
-    "A shorter --retention applies to stored messages immediately. If the\n"  \
-    "oldest would expire, the command warns. On a terminal, it also asks\n"   \
-    "for confirmation unless you pass --yes.\n\n"
-
-queuectl_exit_e queuectl_retention_confirm(queuectl_t *q,
-    const queuectl_answer_t *current);
-queuectl_exit_e queuectl_finished_retention_confirm(queuectl_t *q,
-    queuectl_span_t queue);
 
 
 /* queuectl_path.c: /v1/organizations/ORG/projects/PROJECT and what follows */

@@ -1,89 +1,117 @@
 
 /* Asks before a shorter retention removes messages or finished jobs. */
 
-#include "queuectl_http.h"
+#include "queuectl_retention.h"
+#include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
 
-#include <unistd.h>
+
+/* The server rejects a retention that is too short for a longer delay. */
+#define QUEUECTL_SHORT_DELAY_SECONDS  900
 
 
-/* Unlike a purge, an update must work in scripts that do not pass --yes. */
+/* frees "loss" */
 
-static int
-queuectl_retention_may_ask(void)
+static queuectl_exit_e
+queuectl_retention_ask(queuectl_t *q, queuectl_buf_t *loss)
 {
-    return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+    queuectl_error("warning: %s.", loss->data);
+    queuectl_buf_free(loss);
+
+    return queuectl_confirm(q, "Change the retention of %s in %s?",
+                            q->arguments[0], queuectl_scope_name(q));
 }
 
 
 queuectl_exit_e
-queuectl_retention_confirm(queuectl_t *q, const queuectl_answer_t *current)
+queuectl_retention_confirm_unread(queuectl_t *q)
 {
-    long long       age, retention = queuectl_number(q, "retention", 0);
-    queuectl_buf_t  text = { 0 };
+    queuectl_buf_t  loss = { 0 };
 
-    /* the update fails too, and reports the cause */
+    queuectl_buf_print(&loss, "cannot read the age of the messages in %s. A "
+                              "shorter retention immediately removes older "
+                              "ones", q->arguments[0]);
 
-    if (current->status == 401 || current->status == 404) {
+    return queuectl_retention_ask(q, &loss);
+}
+
+
+queuectl_exit_e
+queuectl_retention_read(queuectl_t *q, queuectl_request_t *r,
+    queuectl_answer_t *a)
+{
+    if (queuectl_http_send(q, r, a) == QUEUECTL_OK) {
         return QUEUECTL_OK;
     }
 
-    if (!queuectl_json_member_number(queuectl_json_get(current->json, "counts"),
-                                     "oldestMessageAgeSeconds", &age))
-    {
-        queuectl_buf_print(&text, "cannot read the age of the messages in %s",
-                           q->arguments[0]);
+    if (a->status != 403) {
+        return queuectl_http_failed(q, a);
+    }
 
-    } else if (age > 0 && age >= retention) {
-        queuectl_buf_print(&text, "the oldest message in %s is ",
+    queuectl_http_free(a);
+
+    return queuectl_retention_confirm_unread(q);
+}
+
+
+queuectl_exit_e
+queuectl_retention_confirm(queuectl_t *q, queuectl_span_t counts,
+    long long before, long long after)
+{
+    long long       next_expiry, delayed;
+    queuectl_buf_t  loss = { 0 };
+
+    if (after >= before) {
+        return QUEUECTL_OK;
+    }
+
+    if (!queuectl_json_is_object(counts)) {
+        return queuectl_retention_confirm_unread(q);
+    }
+
+    if (queuectl_json_member_number(counts, "nextExpiryInSeconds", &next_expiry)
+        && before - next_expiry >= after)
+    {
+        queuectl_buf_print(&loss, "the oldest message in %s is ",
                            q->arguments[0]);
-        queuectl_buf_seconds(&text, age);
-        queuectl_buf_text(&text, " old");
+        queuectl_buf_seconds(&loss, before - next_expiry);
+        queuectl_buf_text(&loss, " old. This update immediately removes all "
+                                 "messages that are older than ");
+
+    } else if (after <= QUEUECTL_SHORT_DELAY_SECONDS
+               && queuectl_json_member_number(counts, "delayed", &delayed)
+               && delayed > 0)
+    {
+        queuectl_buf_print(&loss, "%s has delayed messages. They expire before "
+                                  "they are due if their delay is at least ",
+                           q->arguments[0]);
 
     } else {
         return QUEUECTL_OK;
     }
 
-    queuectl_buf_print(&text, ". --retention %s immediately removes all "
-                              "messages that are older than ",
-                       queuectl_text(q, "retention"));
-    queuectl_buf_seconds(&text, retention);
-    queuectl_error("warning: %s.", text.data);
-    queuectl_buf_free(&text);
+    queuectl_buf_seconds(&loss, after);
 
-    if (!queuectl_retention_may_ask()) {
-        return QUEUECTL_OK;
-    }
-
-    return queuectl_confirm(q, "Change the retention of %s in %s, and remove "
-                               "those messages?", q->arguments[0], q->project);
+    return queuectl_retention_ask(q, &loss);
 }
 
 
-/* The API has no age of the oldest record, so every reduction asks. */
-
 queuectl_exit_e
-queuectl_finished_retention_confirm(queuectl_t *q, queuectl_span_t queue)
+queuectl_retention_confirm_shorter(queuectl_t *q, const char *what,
+    long long before, long long after)
 {
-    long long       before, after = queuectl_number(q, "finished-retention", 0);
-    queuectl_buf_t  age = { 0 };
+    queuectl_buf_t  loss = { 0 };
 
-    if (!queuectl_json_member_number(queue, "finishedRetentionSeconds", &before)
-        || after >= before)
-    {
+    if (after >= before) {
         return QUEUECTL_OK;
     }
 
-    queuectl_buf_seconds(&age, after);
-    queuectl_error("warning: --finished-retention %s immediately removes the "
-                   "records and results of jobs that finished over %s ago.",
-                   queuectl_text(q, "finished-retention"), age.data);
-    queuectl_buf_free(&age);
+    queuectl_buf_print(&loss, "this update immediately removes all %s", what);
 
-    if (!queuectl_retention_may_ask()) {
-        return QUEUECTL_OK;
+    if (after > 0) {
+        queuectl_buf_text(&loss, " that are older than ");
+        queuectl_buf_seconds(&loss, after);
     }
 
-    return queuectl_confirm(q, "Remove those records from %s in %s?",
-                            q->arguments[0], q->project);
+    return queuectl_retention_ask(q, &loss);
 }

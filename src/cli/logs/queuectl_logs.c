@@ -3,7 +3,10 @@
 
 #include "queuectl_logs.h"
 #include "../core/queuectl_fields.h"
+#include "../core/queuectl_retention.h"
 #include "../text/queuectl_json.h"
+
+#include <limits.h>
 
 
 static queuectl_exit_e queuectl_logs_configure(queuectl_t *q);
@@ -17,6 +20,9 @@ static queuectl_exit_e queuectl_logs_options(queuectl_t *q,
     queuectl_span_t current, queuectl_buf_t *given);
 static void queuectl_logs_retention(queuectl_t *q, queuectl_span_t current,
     queuectl_buf_t *given);
+static queuectl_exit_e queuectl_logs_retention_confirm(queuectl_t *q,
+    queuectl_span_t log, queuectl_span_t request);
+static long long queuectl_logs_max_age(queuectl_span_t log, int is_consumed);
 static queuectl_exit_e queuectl_logs_delete(queuectl_t *q);
 
 
@@ -45,6 +51,7 @@ static const queuectl_flag_t  queuectl_logs_configure_flags[] = {
     { "task", 0, QUEUECTL_TEXT, "LABEL", "Task label" },
     { "replace", 0, QUEUECTL_SWITCH, NULL,
       "Reset unspecified options to their defaults" },
+    QUEUECTL_FLAG_YES,
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -68,8 +75,9 @@ const queuectl_command_t  queuectl_logs_commands[] = {
     { "logs", "configure", "QUEUE", 1, 1, QUEUECTL_LOGS_API,
       "Create a Queen queue or change its options",
       "Reads the current options first, so that unspecified options keep\n"
-      "their values. --replace skips the read and resets them. The first\n"
-      "push or pop also creates a queue.\n\n"
+      "their values. --replace resets them, and needs no permission to read.\n"
+      "The first push or pop also creates a queue.\n\n"
+      QUEUECTL_RETENTION_HELP
       "  queuectl logs configure orders --lease-time 1m --retention 7d\n"
       "  queuectl logs configure orders --dead-letters off\n",
       queuectl_logs_configure_flags, queuectl_logs_configure },
@@ -96,13 +104,23 @@ const queuectl_command_t  queuectl_logs_commands[] = {
 static queuectl_exit_e
 queuectl_logs_configure(queuectl_t *q)
 {
+    int                keeps_options, limits_age;
     queuectl_buf_t     path, body = { 0 };
     queuectl_exit_e    rc;
+    queuectl_span_t    none = { 0 };
     queuectl_answer_t  before = { 0 }, a = { 0 };
 
-    rc = queuectl_given(q, "replace") ? QUEUECTL_OK
-         : queuectl_logs_current(q, &before);
-    rc = rc ? rc : queuectl_logs_body(q, before.json, &body);
+    keeps_options = !queuectl_given(q, "replace");
+    limits_age = queuectl_number(q, "retention", 0)
+                 || queuectl_number(q, "completed-retention", 0)
+                 || queuectl_number(q, "max-wait-time", 0);
+
+    rc = (keeps_options || limits_age) ? queuectl_logs_current(q, &before)
+                                       : QUEUECTL_OK;
+    rc = rc ? rc : queuectl_logs_body(q, keeps_options ? before.json : none,
+                                      &body);
+    rc = rc ? rc : queuectl_logs_retention_confirm(q, before.json,
+                                                   queuectl_buf_span(&body));
 
     if (rc == QUEUECTL_OK) {
         queuectl_logs_path(&path, "configure", NULL);
@@ -144,15 +162,18 @@ queuectl_logs_current(queuectl_t *q, queuectl_answer_t *a)
     {
         queuectl_http_free(a);
         rc = QUEUECTL_OK;
-    }
 
-    if (rc != QUEUECTL_OK) {
+    } else if (a->status == 403 && queuectl_given(q, "replace")) {
+        queuectl_http_free(a);
+        rc = queuectl_retention_confirm_unread(q);
+
+    } else if (rc != QUEUECTL_OK) {
         rc = queuectl_http_failed(q, a);
-    }
 
-    if (a->status == 403) {
-        queuectl_error("Cannot read the current options. --replace skips the "
-                       "read and resets unspecified options.");
+        if (a->status == 403) {
+            queuectl_error("Cannot read the current options. --replace works "
+                           "without them, and resets unspecified options.");
+        }
     }
 
     queuectl_buf_free(&path);
@@ -292,6 +313,69 @@ queuectl_logs_retention(queuectl_t *q, queuectl_span_t current,
 }
 
 
+/* The API has no age of a log's oldest message, so every reduction asks. */
+
+static queuectl_exit_e
+queuectl_logs_retention_confirm(queuectl_t *q, queuectl_span_t log,
+    queuectl_span_t request)
+{
+    int        is_consumed;
+    long long  stored;
+
+    if (!queuectl_json_member_number(queuectl_json_get(log, "totals"), "total",
+                                     &stored)
+        || stored == 0)
+    {
+        return QUEUECTL_OK;
+    }
+
+    /* ask once, about the greater loss */
+
+    is_consumed = queuectl_logs_max_age(request, 0)
+                  >= queuectl_logs_max_age(log, 0);
+
+    return queuectl_retention_confirm_shorter(q,
+                                is_consumed ? "consumed messages" : "messages",
+                                queuectl_logs_max_age(log, is_consumed),
+                                queuectl_logs_max_age(request, is_consumed));
+}
+
+
+/* in seconds, by the "options" of a log or a request; LLONG_MAX: unlimited */
+
+static long long
+queuectl_logs_max_age(queuectl_span_t log, int is_consumed)
+{
+    cJSON            *options;
+    size_t            i, applying;
+    long long         limit, shortest = LLONG_MAX;
+    queuectl_span_t   text = queuectl_json_get(log, "options");
+
+    static const char *const  limits[] = {
+        "maxWaitTimeSeconds", "retentionSeconds", "completedRetentionSeconds"
+    };
+
+    applying = !queuectl_json_member_true(text, "retentionEnabled") ? 1
+               : is_consumed ? 3 : 2;
+
+    /* options are as they were written, perhaps as 1e3 */
+
+    options = cJSON_ParseWithLength(text.data, text.len);
+
+    for (i = 0; i < applying; i++) {
+        limit = queuectl_shown_number(options, limits[i]);
+
+        if (limit > 0 && limit < shortest) {
+            shortest = limit;
+        }
+    }
+
+    cJSON_Delete(options);
+
+    return shortest;
+}
+
+
 static queuectl_exit_e
 queuectl_logs_delete(queuectl_t *q)
 {
@@ -301,7 +385,7 @@ queuectl_logs_delete(queuectl_t *q)
 
     rc = queuectl_confirm(q, "Delete Queen queue %s in %s and all its "
                           "messages?", q->arguments[0],
-                          queuectl_logs_project(q));
+                          queuectl_scope_name(q));
 
     if (rc != QUEUECTL_OK) {
         return rc;

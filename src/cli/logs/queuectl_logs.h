@@ -15,10 +15,6 @@
 
 #define QUEUECTL_LOGS_API  (QUEUECTL_ENDPOINT|QUEUECTL_KEY)
 
-/* for a confirmation question; a proxy can hide the header that names it */
-#define queuectl_logs_project(q)                                              \
-    ((q)->project ? (q)->project : "this endpoint's project")
-
 /* flags of what prints messages */
 
 #define QUEUECTL_LOGS_FORM                                                    \

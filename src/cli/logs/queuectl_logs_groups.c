@@ -236,7 +236,7 @@ queuectl_logs_delete_group(queuectl_t *q)
 
     rc = queuectl_confirm(q, "Delete the offsets of group %s %s%s of %s?",
                           q->arguments[0], queue ? "in " : "in all queues",
-                          queue ? queue : "", queuectl_logs_project(q));
+                          queue ? queue : "", queuectl_scope_name(q));
 
     if (rc != QUEUECTL_OK) {
         return rc;

@@ -276,7 +276,7 @@ queuectl_logs_purge_dead(queuectl_t *q)
 
     rc = queuectl_confirm(q, "Delete %s dead letters in %s of %s%s%s?",
                           q->narguments > 1 ? "these" : "all",
-                          q->arguments[0], queuectl_logs_project(q),
+                          q->arguments[0], queuectl_scope_name(q),
                           group ? ", group " : "", group ? group : "");
 
     if (rc != QUEUECTL_OK) {

@@ -1,4 +1,5 @@
 
+#include "../core/queuectl_retention.h"
 #include "queuectl_queues.h"
 #include "queuectl_subscriptions.h"
 #include "../core/queuectl_fields.h"

@@ -1,6 +1,7 @@
 
 /* Warns before a change that nginx ignores or undoes. */
 
+#include "../core/queuectl_retention.h"
 #include "../text/queuectl_out.h"
 #include "queuectl_queues.h"
 #include "queuectl_subscriptions.h"
@@ -71,16 +72,50 @@ queuectl_warn_undone(queuectl_t *q, queuectl_span_t fields,
 }
 
 
+static queuectl_exit_e
+queuectl_warn_retentions(queuectl_t *q, queuectl_span_t queue)
+{
+    long long        before;
+    queuectl_exit_e  rc = QUEUECTL_OK;
+
+    if (queuectl_json_member_number(queue, "retentionSeconds", &before)) {
+        rc = queuectl_retention_confirm(q, queuectl_json_get(queue, "counts"),
+                               before, queuectl_number(q, "retention", before));
+    }
+
+    if (rc == QUEUECTL_OK
+        && queuectl_json_member_number(queue, "finishedRetentionSeconds",
+                                       &before))
+    {
+        rc = queuectl_retention_confirm_shorter(q, "records of finished jobs",
+                      before, queuectl_number(q, "finished-retention", before));
+    }
+
+    return rc;
+}
+
+
 queuectl_exit_e
 queuectl_warn_queue_update(queuectl_t *q)
 {
-    cJSON              *subscription = NULL;
-    const char         *name = q->arguments[0];
-    queuectl_exit_e     rc = QUEUECTL_OK;
-    queuectl_span_t     declared;
-    queuectl_answer_t   a;
+    cJSON               *subscription = NULL;
+    const char          *name = q->arguments[0];
+    queuectl_exit_e      rc = QUEUECTL_OK;
+    queuectl_span_t      declared;
+    queuectl_answer_t    a;
+    queuectl_request_t   r = {
+        .method = "GET", .kind = "queues", .name = name
+    };
 
-    (void) queuectl_queue_try_get(q, name, &a);
+    if (queuectl_given(q, "retention")
+        || queuectl_given(q, "finished-retention"))
+    {
+        rc = queuectl_retention_read(q, &r, &a);
+
+    } else {
+        (void) queuectl_queue_try_get(q, name, &a);
+    }
+
     declared = queuectl_json_get(a.json, "declared");
 
     queuectl_warn_undone(q, queuectl_json_get(declared, "settings"),
@@ -102,13 +137,7 @@ queuectl_warn_queue_update(queuectl_t *q)
         }
     }
 
-    if (queuectl_given(q, "retention")) {
-        rc = queuectl_retention_confirm(q, &a);
-    }
-
-    if (rc == QUEUECTL_OK && queuectl_given(q, "finished-retention")) {
-        rc = queuectl_finished_retention_confirm(q, a.json);
-    }
+    rc = rc ? rc : queuectl_warn_retentions(q, a.json);
 
     cJSON_Delete(subscription);
     queuectl_http_free(&a);

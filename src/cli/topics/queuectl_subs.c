@@ -2,6 +2,7 @@
 /* Subscriptions of topics; those of queues have other files. */
 
 #include "queuectl_subs.h"
+#include "../core/queuectl_retention.h"
 
 #include <string.h>
 
@@ -126,16 +127,9 @@ queuectl_subs_members(queuectl_t *q, queuectl_buf_t *body,
 static queuectl_exit_e
 queuectl_subs_changes(queuectl_t *q, queuectl_buf_t *body, queuectl_buf_t *mask)
 {
-    queuectl_exit_e    rc = queuectl_subs_settings(q, body, mask);
-    queuectl_answer_t  a;
+    queuectl_exit_e  rc = queuectl_subs_settings(q, body, mask);
 
-    if (rc == QUEUECTL_OK && queuectl_given(q, "retention")) {
-        queuectl_subs_counts(q, q->arguments[0], &a);
-        rc = queuectl_retention_confirm(q, &a);
-        queuectl_http_free(&a);
-    }
-
-    return rc;
+    return rc ? rc : queuectl_subs_retention_confirm(q);
 }
 
 

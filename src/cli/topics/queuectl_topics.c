@@ -3,6 +3,7 @@
 
 #include "queuectl_topics.h"
 #include "../core/queuectl_fields.h"
+#include "../core/queuectl_retention.h"
 
 
 static queuectl_exit_e queuectl_topics_topic_create(queuectl_t *q);
@@ -25,6 +26,7 @@ static const queuectl_flag_t  queuectl_topics_update_flags[] = {
     QUEUECTL_TOPICS_RETENTION,
     { "no-retention", 0, QUEUECTL_SWITCH, NULL, "Disable topic retention" },
     QUEUECTL_TOPICS_LABELS,
+    QUEUECTL_FLAG_YES,
     { NULL, 0, 0, NULL, NULL }
 };
 
@@ -43,8 +45,10 @@ const queuectl_command_t  queuectl_topics_commands[] = {
       NULL, queuectl_topics_get },
 
     { "topics", "update", "TOPIC", 1, 1, QUEUECTL_API,
-      "Change a topic's settings", "Unspecified settings keep their current "
-                                    "values.\n",
+      "Change a topic's settings",
+      "Unspecified settings keep their current values.\n\n"
+      QUEUECTL_RETENTION_HELP
+      "  queuectl topics update orders --retention 7d\n",
       queuectl_topics_update_flags, queuectl_topics_topic_update },
 
     { "topics", "delete", "TOPIC", 1, 1, QUEUECTL_API,
@@ -89,7 +93,17 @@ queuectl_topics_topic_create(queuectl_t *q)
 
 
 static queuectl_exit_e
+queuectl_topics_changes(queuectl_t *q, queuectl_buf_t *body,
+    queuectl_buf_t *mask)
+{
+    queuectl_exit_e  rc = queuectl_topics_settings(q, body, mask);
+
+    return rc ? rc : queuectl_topics_retention_confirm(q);
+}
+
+
+static queuectl_exit_e
 queuectl_topics_topic_update(queuectl_t *q)
 {
-    return queuectl_topics_update(q, queuectl_topics_settings);
+    return queuectl_topics_update(q, queuectl_topics_changes);
 }

@@ -81,6 +81,12 @@ queuectl_exit_e queuectl_topics_labels(queuectl_t *q, queuectl_buf_t *body,
     queuectl_buf_t *mask);
 
 
+/* queuectl_topics_retention.c: for an update of the first argument */
+
+queuectl_exit_e queuectl_topics_retention_confirm(queuectl_t *q);
+queuectl_exit_e queuectl_subs_retention_confirm(queuectl_t *q);
+
+
 /* queuectl_subs_status.c */
 
 /* adds "problems" and "pushStatus" to each subscription, by its full name */
