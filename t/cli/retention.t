@@ -85,6 +85,10 @@ subtest 'delayed messages' => sub {
     prepare('receive later --visibility-timeout 1h');
 
     needs_yes('queues update later --retention 2h', 'is 3h1m old');
+
+    prepare('queues update later --retention 1d', 'queues create source --dead-letter-queue later --max-receive-count 1');
+    like($cli->ok(qw/queues get source/)->{out}, qr/1 in later, the oldest expires in 20h59m;/,
+         'the next expiry of a dead-letter queue also counts from the send');
 };
 
 subtest 'a Pub/Sub subscription' => sub {

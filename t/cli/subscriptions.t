@@ -248,6 +248,7 @@ for my $text ('', "hush\n") {
 unlike($c->ok(qw/subscriptions update --no-headers/, $id)->{out}, qr/Header/,
        '--no-headers');
 
+$c->ok(qw/queues update jobs --retention 4d/);
 $r = $c->ok(qw/subscriptions update/, $id, '--retry', '5,5m,1d,1d,1d,1d',
             '--pause-on', '404,410', qw(--pause-after 5d --rate 1/d));
 like($r->{out}, qr/^Retry\ delays\ +5s,\ 5m,\ 1d,\ 1d,\ 1d,\ 1d\n

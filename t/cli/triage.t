@@ -86,6 +86,7 @@ for my $kind (qw/standard fifo/) {
     my $name = $dead->name;
     my @bodies = map { ('a' .. 't')[$_ % 20] . $_ } 1 .. 10_000;
 
+    $cli->ok(qw/queues update --retention 4d/, $name);
     send_all($queue, @bodies);
     fail_messages($queue, 10_000);
 

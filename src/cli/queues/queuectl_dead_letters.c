@@ -45,8 +45,7 @@ queuectl_dead_letters_summary(const cJSON *dead, queuectl_buf_t *text)
     queuectl_buf_print(text, "%lld in %s, the oldest expires in ",
                        queuectl_backlog_of(dead), name);
     queuectl_buf_seconds(text,
-                  queuectl_shown_number(dead, "retentionSeconds")
-                  - queuectl_shown_number(counts, "oldestMessageAgeSeconds"));
+                         queuectl_shown_number(counts, "nextExpiryInSeconds"));
     queuectl_buf_print(text, "; see: queuectl messages reasons %s", name);
 
     return 1;

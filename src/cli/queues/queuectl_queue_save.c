@@ -8,7 +8,9 @@
 
 
 /* the minimum retention, as for dead_letter= in nginx.conf */
-#define QUEUECTL_DEAD_LETTER_SECONDS  (14 * 86400LL)
+#define QUEUECTL_DEAD_LETTER_SECONDS  (30 * 86400LL)
+
+#define QUEUECTL_LONGEST_RETENTION    (400 * 86400LL)
 
 
 /* "source" is the queue, or the request that creates it */
@@ -21,7 +23,10 @@ queuectl_dead_queue_retention(queuectl_t *q, queuectl_span_t source)
     (void) queuectl_json_member_number(source, "retentionSeconds", &seconds);
     seconds = queuectl_number(q, "retention", seconds);
 
-    return seconds > QUEUECTL_DEAD_LETTER_SECONDS
+    /* the default is no choice, and dead letters pile up in normal operation */
+
+    return (seconds > QUEUECTL_DEAD_LETTER_SECONDS
+            && seconds < QUEUECTL_LONGEST_RETENTION)
            ? seconds : QUEUECTL_DEAD_LETTER_SECONDS;
 }
 

@@ -33,11 +33,11 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
 #define QUEUECTL_QUEUES_FLAGS                                                 \
     QUEUECTL_QUEUE_SETTINGS(queuectl_setting_flag)                            \
     { "dead-letter-queue", 0, QUEUECTL_TEXT, "QUEUE",                         \
-      "Queue for messages that keep failing; created if missing" },           \
+      "Queue for failed and expired messages; created if missing" },          \
     { "max-receive-count", 0, QUEUECTL_NUMBER, "N",                           \
       "Receives before dead-lettering, 1-1000" },                             \
     { "on-expiry", 0, QUEUECTL_TEXT, "ACTION",                                \
-      "dead-letter or delete (default: dead-letter with a retry policy)" },   \
+      "dead-letter or delete (default: dead-letter)" },                       \
     { "retry", 0, QUEUECTL_TEXT, "DELAYS",                                    \
       "Retry schedule such as 5s,5m,2h, or off (default: off)" },             \
     { "rate", 0, QUEUECTL_TEXT, "N/TIME",                                     \
