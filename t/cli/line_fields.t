@@ -103,5 +103,8 @@ for my $command (\@send, [qw/topics publish news --jsonl/], [qw/logs push l --js
          qr/the line has no "\w+".* field; use --lines to send each line as/, "@$command");
 }
 
+like($cli->run({ stdin => '{"body":"a","key":"k","ifExists":"replace","replaces":"x"}' }, @send)->{err},
+     qr/replaces" is not allowed in a batch.*nothing was sent/s, 'a condition is not dropped');
+
 $server->finish;
 done_testing;

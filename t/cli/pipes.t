@@ -38,8 +38,8 @@ sub through {
 $cli->ok(split ' ') for 'queues create jobs', 'topics create news', 'topics subscribe news reader';
 
 for (['send jobs 42', 'drain jobs --raw'],
-     ['topics publish news 42', 'subs pull reader --ack --lines'],
-     ['logs push events 42', 'logs pop events --ack --raw'],
+     ['topics publish news 42', 'subs pull reader --max 2 --ack --lines'],
+     ['logs push events 42', 'logs pop events --batch 2 --ack --raw'],
      ['logs push events 42', 'logs pop events --all --ack --raw'])
 {
     my ($send, $take) = @$_;
@@ -54,10 +54,11 @@ for (['send jobs 42', 'drain jobs --raw'],
     is($cli->ok(split ' ', $take)->{out}, "42\n", 'a file needs no --yes');
 }
 
-$cli->ok(split ' ') for 'send jobs 42', 'topics publish news 42', 'logs push events 42';
+$cli->ok(split ' ') for 'send jobs 42', ('topics publish news 42', 'logs push events 42') x 2;
 
 is(through('pipe', $_), "0|42\n|", "nor does $_")
-    for 'receive jobs --ack --raw', 'subs pull reader --lines', 'logs pop events --raw';
+    for 'receive jobs --ack --raw', 'subs pull reader --ack --lines', 'logs pop events --ack --raw',
+        'subs pull reader --lines', 'logs pop events --raw';
 
 $server->finish;
 done_testing;

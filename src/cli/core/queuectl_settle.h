@@ -11,7 +11,7 @@
 
 #define QUEUECTL_ACK_HELP                                                     \
     "--ack acknowledges messages once they are written to stdout. If that\n"  \
-    "is a pipe or a socket, it requires --yes.\n\n"
+    "is a pipe or a socket, more than one message requires --yes.\n\n"
 
 #define QUEUECTL_FLAG_YES_TO_PIPE                                             \
     { "yes", 'y', QUEUECTL_SWITCH, NULL,                                      \

@@ -89,8 +89,12 @@ queuectl_logs_pop(queuectl_t *q)
 
     got = 0;
 
-    rc = queuectl_given(q, "ack") ? queuectl_settle_check_stdout(q)
-                                  : QUEUECTL_OK;
+    if (queuectl_given(q, "ack")
+        && (queuectl_given(q, "all") || queuectl_number(q, "batch", 1) > 1))
+    {
+        rc = queuectl_settle_check_stdout(q);
+    }
+
     rc = rc ? rc : queuectl_logs_pop_path(q, &path);
 
     if (rc == QUEUECTL_OK) {

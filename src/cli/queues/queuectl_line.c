@@ -13,7 +13,7 @@
 
 
 #define QUEUECTL_LINE_DROPPED_BYTES  400
-#define QUEUECTL_LINE_FIELDS         9
+#define QUEUECTL_LINE_FIELDS         10
 
 
 static void queuectl_line_add(queuectl_buf_t *object, const char *field,
@@ -110,6 +110,7 @@ queuectl_line_fields(const char **fields, int has_key, int has_priority)
     if (has_key) {
         *fields++ = "key";
         *fields++ = "ifExists";
+        *fields++ = "replaces";
     }
 
     if (has_priority) {

@@ -80,8 +80,8 @@ queuectl_subs_pull(queuectl_t *q)
     p.most = queuectl_number(q, "max", 1);
     p.wait = queuectl_number(q, "wait", 0);
 
-    rc = queuectl_given(q, "ack") ? queuectl_settle_check_stdout(q)
-                                  : QUEUECTL_OK;
+    rc = (queuectl_given(q, "ack") && p.most > 1)
+         ? queuectl_settle_check_stdout(q) : QUEUECTL_OK;
     rc = rc ? rc : queuectl_subs_pull_all(q, &p);
 
     if (rc == QUEUECTL_OK && p.got == 0) {
