@@ -10,27 +10,31 @@
 typedef struct {
     ngx_queues_auth_keys_t        *keys;     /* or NULL, as the next */
     ngx_queues_auth_jwt_t         *jwt;
+    ngx_queues_conf_loc_t         *first_queen_location;
+    ngx_uint_t                     has_several_queen_projects;
 } ngx_queues_auth_known_t;
 
 
 typedef struct {
     ngx_uint_t                     word;
+    const char                    *name;
     ngx_str_t                      permissions;
 } ngx_queues_auth_word_t;
 
 
+static ngx_queues_auth_known_t *ngx_queues_auth_known(ngx_conf_t *cf);
 static ngx_int_t ngx_queues_auth_token(ngx_http_request_t *r,
     ngx_uint_t loose, ngx_str_t *token);
 static ngx_uint_t ngx_queues_auth_is_jwt(ngx_str_t *token);
 
 
 static const ngx_queues_auth_word_t  ngx_queues_auth_words[] = {
-    { NGX_QUEUES_BASE_JWT_ADMIN, ngx_string("queen.*") },
-    { NGX_QUEUES_BASE_JWT_READ_WRITE,
+    { NGX_QUEUES_BASE_JWT_ADMIN, "admin", ngx_string("queen.*") },
+    { NGX_QUEUES_BASE_JWT_READ_WRITE, "read-write",
       ngx_string("queen.push,queen.read.*,queen.use.*") },
-    { NGX_QUEUES_BASE_JWT_READ_ONLY, ngx_string("queen.read.*") },
-    { NGX_QUEUES_BASE_JWT_WRITE_ONLY, ngx_string("queen.push") },
-    { 0, ngx_null_string }
+    { NGX_QUEUES_BASE_JWT_READ_ONLY, "read-only", ngx_string("queen.read.*") },
+    { NGX_QUEUES_BASE_JWT_WRITE_ONLY, "write-only", ngx_string("queen.push") },
+    { 0, NULL, ngx_null_string }
 };
 
 
@@ -110,6 +114,48 @@ const ngx_command_t  ngx_queues_auth_commands[] = {
 };
 
 
+static ngx_queues_auth_known_t *
+ngx_queues_auth_known(ngx_conf_t *cf)
+{
+    ngx_queues_conf_main_t  *qmcf;
+
+    qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
+
+    if (qmcf->credentials == NULL) {
+        qmcf->credentials = ngx_pcalloc(cf->pool,
+                                        sizeof(ngx_queues_auth_known_t));
+    }
+
+    return qmcf->credentials;
+}
+
+
+ngx_int_t
+ngx_queues_auth_add_queen_location(ngx_conf_t *cf, ngx_queues_conf_loc_t *qlcf)
+{
+    ngx_queues_conf_loc_t    *first;
+    ngx_queues_auth_known_t  *known;
+
+    known = ngx_queues_auth_known(cf);
+    if (known == NULL) {
+        return NGX_ERROR;
+    }
+
+    first = known->first_queen_location;
+
+    if (first == NULL) {
+        known->first_queen_location = qlcf;
+
+    } else if (!ngx_queues_same_name(&first->organization, &qlcf->organization)
+               || !ngx_queues_same_name(&first->project, &qlcf->project))
+    {
+        known->has_several_queen_projects = 1;
+    }
+
+    return NGX_OK;
+}
+
+
 ngx_int_t
 ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
@@ -123,7 +169,7 @@ ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
         return NGX_OK;
     }
 
-    known = ngx_pcalloc(cf->pool, sizeof(ngx_queues_auth_known_t));
+    known = ngx_queues_auth_known(cf);
     if (known == NULL) {
         return NGX_ERROR;
     }
@@ -138,14 +184,13 @@ ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     }
 
     if (qmcf->jwt.key_files->nelts) {
-        known->jwt = ngx_queues_auth_jwt_load(cf, qmcf);
+        known->jwt = ngx_queues_auth_jwt_load(cf, qmcf,
+                                            known->has_several_queen_projects);
 
         if (known->jwt == NULL) {
             return NGX_ERROR;
         }
     }
-
-    qmcf->credentials = known;
 
     return NGX_OK;
 }
@@ -309,4 +354,29 @@ ngx_queues_auth_word(ngx_queues_auth_principal_t *principal,
     }
 
     return 0;
+}
+
+
+void
+ngx_queues_auth_log_ignored_words(ngx_queues_auth_principal_t *principal,
+    ngx_log_t *log)
+{
+    const char                    *reason;
+    const ngx_queues_auth_word_t  *w;
+
+    reason = principal->ngrants
+             ? "the token also has a role of the form PERMISSIONS@RESOURCES"
+             : "\"queues_queen_api\" serves several projects";
+
+    /* the request's project is no advice: it may be another tenant's */
+
+    for (w = ngx_queues_auth_words; w->word; w++) {
+        if (principal->ignored_words & w->word) {
+            ngx_log_error(NGX_LOG_ERR, log, 0,
+                          "JWT role \"%s\" is ignored, because it names no "
+                          "project and %s: issue "
+                          "\"%V@ORGANIZATION/PROJECT/*\" instead",
+                          w->name, reason, &w->permissions);
+        }
+    }
 }

@@ -17,6 +17,7 @@
 typedef struct {
     ngx_str_t                      name;       /* empty: a token without one */
     ngx_uint_t                     words;      /* of a token's roles */
+    ngx_uint_t                     ignored_words;
     int64_t                        expires;  /* Unix time, with leeway;
                                                 0: never */
     ngx_uint_t                     ngrants;
@@ -26,6 +27,10 @@ typedef struct {
 
 #pragma GCC visibility push(hidden)
 
+
+/* Records a Queen location's project, before ngx_queues_auth_load(). */
+ngx_int_t ngx_queues_auth_add_queen_location(ngx_conf_t *cf,
+    ngx_queues_conf_loc_t *qlcf);
 
 /*
  * Loads what queues_api_keys and queues_jwt_key name into qmcf.  NGX_ERROR
@@ -58,6 +63,10 @@ ngx_queues_base_glob_scope_e ngx_queues_auth_scope(
  */
 ngx_uint_t ngx_queues_auth_word(ngx_queues_auth_principal_t *principal,
     ngx_str_t *permission);
+
+/* Logs each of Queen's roles that was ignored, and the role to issue. */
+void ngx_queues_auth_log_ignored_words(ngx_queues_auth_principal_t *principal,
+    ngx_log_t *log);
 
 /* 1 if the principal has the permission on a resource, "org/project/queue" */
 ngx_uint_t ngx_queues_auth_permits(ngx_queues_auth_principal_t *principal,

@@ -52,6 +52,7 @@ typedef struct {
 struct ngx_queues_auth_jwt_s {
     ngx_queues_base_jwt_keys_t    *keys;
     ngx_queues_base_jwt_rules_t    rules;
+    ngx_uint_t                     has_several_queen_projects;
 
     uint64_t                       turn;
     ngx_queues_auth_slot_t         slots[NGX_QUEUES_AUTH_JWT_SETS]
@@ -81,7 +82,8 @@ static void ngx_queues_auth_jwt_release(void *data);
 
 
 ngx_queues_auth_jwt_t *
-ngx_queues_auth_jwt_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
+ngx_queues_auth_jwt_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf,
+    ngx_uint_t has_several_queen_projects)
 {
     ngx_str_t              *file;
     ngx_uint_t              i;
@@ -102,6 +104,7 @@ ngx_queues_auth_jwt_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
     jwt->rules.audience = qmcf->jwt.audience;
     jwt->rules.roles = qmcf->jwt.roles_claim;
     jwt->rules.leeway = qmcf->jwt.leeway;
+    jwt->has_several_queen_projects = has_several_queen_projects;
 
     jwt->keys = ngx_queues_base_jwt_keys_create();
     if (jwt->keys == NULL) {
@@ -249,6 +252,13 @@ ngx_queues_auth_jwt_check(ngx_queues_auth_jwt_t *jwt, ngx_str_t *token,
             return NGX_ERROR;
         }
 
+        /* Queen's roles name no project, so only one may be meant */
+
+        if (jwt->has_several_queen_projects || seen->principal.ngrants) {
+            seen->principal.ignored_words = seen->principal.words;
+            seen->principal.words = 0;
+        }
+
         slot = ngx_queues_auth_jwt_victim(jwt, hash, now);
 
         if (slot->seen) {
@@ -366,6 +376,7 @@ ngx_queues_auth_jwt_remember(ngx_queues_base_jwt_claims_t *claims,
     seen->strict = claims->strict;
     seen->principal.expires = claims->ends;
     seen->principal.words = claims->words;
+    seen->principal.ignored_words = 0;
     seen->principal.ngrants = claims->ngrants;
     seen->principal.grants = (ngx_queues_base_keys_grant_t *) (seen + 1);
 

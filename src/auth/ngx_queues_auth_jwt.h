@@ -18,7 +18,7 @@ typedef struct ngx_queues_auth_jwt_s  ngx_queues_auth_jwt_t;
 
 /* Reads the files; NULL after an [emerg]. */
 ngx_queues_auth_jwt_t *ngx_queues_auth_jwt_load(ngx_conf_t *cf,
-    ngx_queues_conf_main_t *qmcf);
+    ngx_queues_conf_main_t *qmcf, ngx_uint_t has_several_queen_projects);
 
 /*
  * The principal of a token, which lives as long as the pool; hash is the

@@ -121,7 +121,7 @@ is(may(token(roles => ['write-only', 'read-only'])), 'push - - - - - -',
 is(may(token(roles => 'staff read-write')), $all, 'a string of words');
 is(may(token(role => 'read-write')), $all, 'the claim role');
 is(may(token(role => 'write-only', roles => ['queen.use.pop@acme/shop/*'])),
-   'push pop labels - - - -', 'beside permissions');
+   '- pop labels - - - -', 'ignored beside permissions');
 is(may(token(roles => ['Admin', 'admins', 'queen'])), $none, 'other words');
 is(may(token()), $none, 'none');
 

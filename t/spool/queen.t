@@ -18,7 +18,7 @@ my $key = NgxQueues::Jwt->secret;
 my $spool = NgxQueues::Spool->new(workers => 1, http => 'queues_jwt_key ' . $key->public . ';',
     server => 'location /other/ { rewrite ^/other(.*) $1 break; queues_queen_api acme/other; }'
               . 'location /off/ { rewrite ^/off(.*) $1 break; queues_queen_api acme/shop; queues_spool off; }');
-my $token = $key->token(NgxQueues::Jwt::claims(role => 'admin', sub => 'producer'));
+my $token = $key->token(NgxQueues::Jwt::claims(roles => ['queen.*@acme/*'], sub => 'producer'));
 my $queen = NgxQueues::Queen->new($spool, client => $spool->client(key => $token));
 my $redis = $spool->redis;
 

@@ -87,8 +87,15 @@ ngx_queues_api_queen_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *qlcf)
 {
     ngx_str_t  names[] = { qlcf->organization, qlcf->project, ngx_null_string };
 
-    return qlcf->api == &ngx_queues_api_queen_surface.conf
-           ? ngx_queues_spool_add_folder(cf, qlcf, names, &qlcf->spool) : NGX_OK;
+    if (qlcf->api != &ngx_queues_api_queen_surface.conf) {
+        return NGX_OK;
+    }
+
+    if (ngx_queues_auth_add_queen_location(cf, qlcf) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    return ngx_queues_spool_add_folder(cf, qlcf, names, &qlcf->spool);
 }
 
 
@@ -215,6 +222,14 @@ ngx_queues_api_queen_error(ngx_queues_json_t *out, ngx_queues_api_t *api,
     case NGX_QUEUES_API_PERMISSION_DENIED:
         ngx_str_set(&text, "Insufficient permissions");
         ngx_str_set(&code, "forbidden");
+
+        /* the response's text is Queen's, so only the log can explain */
+
+        if (api && api->principal) {
+            ngx_queues_auth_log_ignored_words(api->principal,
+                                              told->request->connection->log);
+        }
+
         break;
 
     case NGX_QUEUES_API_RATE_LIMITED:

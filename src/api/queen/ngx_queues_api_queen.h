@@ -293,7 +293,7 @@ void ngx_queues_api_queen_put_counts(ngx_queues_json_t *out, uint64_t total,
 void ngx_queues_api_queen_failed(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
 
-/* Gives a merged location of this API its folder of queues_spool. */
+/* Records a merged Queen location's project, and gives it its spool folder. */
 ngx_int_t ngx_queues_api_queen_merge(ngx_conf_t *cf,
     ngx_queues_conf_loc_t *qlcf);
 
