@@ -17,15 +17,12 @@
 typedef struct {
     ngx_queues_base_oidc_keys_t   *keys;
     ngx_queues_base_oidc_cache_t  *cache;
-    ngx_str_t                      configuration;
     ngx_str_t                      jwks;
 } ngx_queues_auth_oidc_t;
 
 
 static ngx_int_t ngx_queues_auth_oidc_file(ngx_conf_t *cf,
     ngx_queues_auth_oidc_t *oidc, ngx_str_t *file);
-static ngx_int_t ngx_queues_auth_oidc_documents(ngx_conf_t *cf,
-    ngx_queues_auth_oidc_t *oidc, ngx_str_t *issuer);
 static void ngx_queues_auth_oidc_cleanup(void *data);
 
 
@@ -34,6 +31,7 @@ ngx_queues_auth_oidc_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 {
     ngx_str_t               *file;
     ngx_uint_t               i;
+    ngx_queues_json_t        out;
     ngx_pool_cleanup_t      *cln;
     ngx_queues_auth_oidc_t  *oidc;
 
@@ -82,7 +80,10 @@ ngx_queues_auth_oidc_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
 
     qmcf->oidc.tokens = oidc;
 
-    return ngx_queues_auth_oidc_documents(cf, oidc, &qmcf->oidc.issuer);
+    ngx_queues_json_init(&out, cf->pool, 0);
+    ngx_queues_base_oidc_jwks(&out, oidc->keys);
+
+    return ngx_queues_json_finish(&out, &oidc->jwks);
 }
 
 
@@ -130,49 +131,6 @@ ngx_queues_auth_oidc_file(ngx_conf_t *cf, ngx_queues_auth_oidc_t *oidc,
 }
 
 
-/*
- * An issuer's last slash is a part of its name, and left out before a path
- * (OpenID Connect Discovery 1.0, 4).
- */
-
-static ngx_int_t
-ngx_queues_auth_oidc_documents(ngx_conf_t *cf, ngx_queues_auth_oidc_t *oidc,
-    ngx_str_t *issuer)
-{
-    ngx_str_t          base;
-    ngx_queues_json_t  out;
-
-    static ngx_str_t  supported = ngx_string(
-        "\"response_types_supported\":[\"id_token\"],"
-        "\"subject_types_supported\":[\"public\"],"
-        "\"id_token_signing_alg_values_supported\":[\"RS256\"],"
-        "\"claims_supported\":[\"aud\",\"azp\",\"email\",\"email_verified\","
-        "\"exp\",\"iat\",\"iss\",\"project\",\"sub\"]");
-
-    base = *issuer;
-
-    if (base.data[base.len - 1] == '/') {
-        base.len--;
-    }
-
-    ngx_queues_json_init(&out, cf->pool, 0);
-    ngx_queues_base_oidc_jwks(&out, oidc->keys);
-
-    if (ngx_queues_json_finish(&out, &oidc->jwks) != NGX_OK) {
-        return NGX_ERROR;
-    }
-
-    ngx_queues_json_init(&out, cf->pool, 0);
-    ngx_queues_json_object(&out, NULL);
-    ngx_queues_json_string(&out, "issuer", issuer);
-    ngx_queues_json_format(&out, "jwks_uri", "%V/.well-known/jwks.json", &base);
-    ngx_queues_json_raw(&out, NULL, &supported);
-    ngx_queues_json_end_object(&out);
-
-    return ngx_queues_json_finish(&out, &oidc->configuration);
-}
-
-
 static void
 ngx_queues_auth_oidc_cleanup(void *data)
 {
@@ -187,15 +145,6 @@ ngx_uint_t
 ngx_queues_auth_oidc_ready(ngx_queues_conf_main_t *qmcf)
 {
     return qmcf->oidc.tokens != NULL;
-}
-
-
-ngx_str_t *
-ngx_queues_auth_oidc_configuration(ngx_queues_conf_main_t *qmcf)
-{
-    ngx_queues_auth_oidc_t *oidc = qmcf->oidc.tokens;
-
-    return &oidc->configuration;
 }
 
 

@@ -16,7 +16,7 @@
 
 
 /*
- * Loads what queues_oidc_key names into qmcf and writes the documents of
+ * Loads what queues_oidc_key names into qmcf and writes the JWKS of
  * queues_oidc_discovery.  NGX_ERROR after an [emerg].
  */
 ngx_int_t ngx_queues_auth_oidc_load(ngx_conf_t *cf,
@@ -37,8 +37,7 @@ ngx_int_t ngx_queues_auth_oidc_token(ngx_queues_conf_main_t *qmcf,
     ngx_queues_base_oidc_sender_t *sender, time_t now, ngx_pool_t *pool,
     ngx_str_t *token);
 
-/* The texts of the two documents, which live as long as qmcf. */
-ngx_str_t *ngx_queues_auth_oidc_configuration(ngx_queues_conf_main_t *qmcf);
+/* The public keys of all projects.  The text lives as long as qmcf. */
 ngx_str_t *ngx_queues_auth_oidc_jwks(ngx_queues_conf_main_t *qmcf);
 
 

@@ -28,17 +28,27 @@ ngx_queues_conf_check_oidc(ngx_conf_t *cf, ngx_queues_conf_oidc_t *oidc)
     if (oidc->issuer.data == NULL) {
         return ngx_queues_conf_error(cf,
                       "\"queues_oidc_key\" needs an issuer URL: add "
-                      "\"queues_oidc_issuer https://HOST;\" to \"http\", with "
-                      "the host that serves \"queues_oidc_discovery\"");
+                      "\"queues_oidc_issuer https://HOST/oidc;\" to \"http\", "
+                      "with the URL that serves \"queues_oidc_discovery\"");
     }
 
-    return ngx_queues_conf_issuer(cf, &oidc->issuer);
+    if (ngx_queues_conf_issuer(cf, &oidc->issuer) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    /* the URL is only used with a path appended */
+
+    if (oidc->issuer.data[oidc->issuer.len - 1] == '/') {
+        oidc->issuer.len--;
+    }
+
+    return NGX_OK;
 }
 
 
 /*
- * Verifiers compare the whole text, so it stays as it is written.  Plain http
- * is for trying things out: who can change the answers chooses the keys.
+ * Verifiers compare the whole text, so it is not normalized.  Plain http is
+ * only for localhost: an attacker on the network could replace the keys.
  */
 
 static ngx_int_t

@@ -1,15 +1,15 @@
 // An endpoint of push subscriptions that have an oidcToken: it takes what the
 // server of the Pub/Sub API has signed for it, and for nobody else.
 //
-//   ISSUER=https://host AUDIENCE=https://here/orders \
-//   SERVICE_ACCOUNT=push@example.com SENDER_PROJECT=acme/shop node pubsub_endpoint.mjs
+//   ISSUER=https://host/oidc/acme/shop AUDIENCE=https://here/orders \
+//   SERVICE_ACCOUNT=push@example.com node pubsub_endpoint.mjs
 
 import { createServer } from "node:http"
 import { pathToFileURL } from "node:url"
 import { createRemoteJWKSet, jwtVerify } from "jose"
 
 // Returns a function that throws unless the Authorization header is valid.
-async function verifier(issuer, audience, serviceAccountEmail, project) {
+async function verifier(issuer, audience, serviceAccountEmail) {
   const discovery = await fetch(`${issuer}/.well-known/openid-configuration`)
   const keys = createRemoteJWKSet(new URL((await discovery.json()).jwks_uri))
   return async (authorization) => {
@@ -21,12 +21,11 @@ async function verifier(issuer, audience, serviceAccountEmail, project) {
     if (payload.email !== serviceAccountEmail || !payload.email_verified) {
       throw new Error(`a token of ${payload.email}`)
     }
-    if (payload.project !== project) throw new Error(`a token of ${payload.project}`)
   }
 }
 
-export async function endpoint({ issuer, audience, account, project, handle }) {
-  const verify = await verifier(issuer, audience, account, project)
+export async function endpoint({ issuer, audience, account, handle }) {
+  const verify = await verifier(issuer, audience, account)
   return createServer(async (request, response) => {
     const chunks = []
     for await (const chunk of request) chunks.push(chunk)
@@ -50,7 +49,6 @@ if (import.meta.url === pathToFileURL(process.argv[1]).href) {
     issuer: process.env.ISSUER,
     audience: process.env.AUDIENCE,
     account: process.env.SERVICE_ACCOUNT,
-    project: process.env.SENDER_PROJECT,
     handle(body) {
       const { message, subscription } = JSON.parse(body)
       const data = Buffer.from(message.data ?? "", "base64").toString()

@@ -22,11 +22,11 @@ __DATA__
 --- http_config
     $TEST_NGINX_QUEUES
     queues_oidc_key $TEST_NGINX_PRIVATE_KEY;
-    queues_oidc_issuer https://queues.test;
+    queues_oidc_issuer https://queues.test/oidc;
 --- config
-    location /.well-known/ { queues_oidc_discovery; }
+    location /oidc/ { queues_oidc_discovery; }
 --- request
-GET /.well-known/jwks.json
+GET /oidc/.well-known/jwks.json
 --- response_body_like eval: '"n":"' . $::key->jwk->{n} . '"'
 
 
@@ -38,21 +38,23 @@ GET /.well-known/jwks.json
 --- must_die
 --- error_log
 [emerg]
-"queues_oidc_key" needs an issuer URL: add "queues_oidc_issuer https://HOST;"
+"queues_oidc_key" needs an issuer URL: add "queues_oidc_issuer https://HOST/oidc;"
 
 
 
-=== TEST 3: queues_oidc_issuer, queues_oidc_discovery: the document names the issuer and its keys
+=== TEST 3: queues_oidc_issuer, queues_oidc_discovery: each project is an issuer, and all share the keys
 --- http_config
     $TEST_NGINX_QUEUES
     queues_oidc_key $TEST_NGINX_PRIVATE_KEY;
-    queues_oidc_issuer https://queues.test;
+    queues_oidc_issuer https://queues.test/oidc;
 --- config
-    location /.well-known/ { queues_oidc_discovery; }
---- request
-GET /.well-known/openid-configuration
---- response_body_like chomp
-^\{"issuer":"https://queues\.test","jwks_uri":"https://queues\.test/\.well-known/jwks\.json",
+    location /oidc/ { queues_oidc_discovery; }
+--- request eval
+[map { "GET /oidc/$_/.well-known/openid-configuration" } qw{acme/shop globex/shop oidc/oidc}]
+--- response_body_like eval
+[map { quotemeta qq({"issuer":"https://queues.test/oidc/$_",)
+                 . '"jwks_uri":"https://queues.test/oidc/.well-known/jwks.json",' }
+     qw{acme/shop globex/shop oidc/oidc}]
 
 
 
@@ -70,8 +72,55 @@ GET /.well-known/openid-configuration
 
 === TEST 5: queues_oidc_discovery: needs a key
 --- config
-    location /.well-known/ { queues_oidc_discovery; }
+    location /oidc/ { queues_oidc_discovery; }
 --- must_die
 --- error_log
 [emerg]
 "queues_oidc_discovery" needs a signing key
+
+
+
+=== TEST 6: queues_oidc_discovery: a path without a valid project
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_oidc_key $TEST_NGINX_PRIVATE_KEY;
+    queues_oidc_issuer https://queues.test/oidc;
+--- config
+    location /oidc/ { queues_oidc_discovery; }
+--- request eval
+[map { "GET /oidc$_/.well-known/openid-configuration" }
+     '', '/acme', '/acme/shop/', '/acme%2Fshop', '/a%22/shop', '/acme/' . 'x' x 65]
+--- error_code eval: [(404) x 6]
+--- response_body_like eval
+[(quotemeta 'Each project has its own issuer: use https://queues.test/oidc/ORGANIZATION/PROJECT.') x 6]
+
+
+
+=== TEST 7: queues_oidc_discovery: the path of the configured URL is not a project
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_oidc_key $TEST_NGINX_PRIVATE_KEY;
+    queues_oidc_issuer https://queues.test/mq/oidc/;
+--- config
+    location /mq/oidc/ { queues_oidc_discovery; }
+--- request eval
+[map { "GET /mq/oidc$_/.well-known/openid-configuration" } '', '/mq/oidc']
+--- error_code eval: [404, 200]
+--- response_body_like eval
+['The path names no project', '"issuer":"https://queues.test/mq/oidc/mq/oidc"']
+
+
+
+=== TEST 8: queues_oidc_discovery: a URL without a path
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_oidc_key $TEST_NGINX_PRIVATE_KEY;
+    queues_oidc_issuer https://queues.test;
+--- config
+    location ~ /\.well-known/(openid-configuration|jwks\.json)$ { queues_oidc_discovery; }
+--- request eval
+['GET /acme/shop/.well-known/openid-configuration', 'GET /.well-known/jwks.json',
+ 'GET /.well-known/openid-configuration']
+--- error_code eval: [200, 200, 404]
+--- response_body_like eval
+['"issuer":"https://queues.test/acme/shop"', '"keys"', 'use https://queues.test/ORGANIZATION/PROJECT']

@@ -53,15 +53,16 @@ END
 my $s = NgxQueues::Server->new(workers => 2, redis => { aof => 1 },
     http => $proxy->{directives} . $refusing
         . 'queues_push_allow_localhost on; resolver ' . $dns->address . ';'
-        . 'queues_oidc_issuer http://127.0.0.1:%%PORT%%;'
+        . 'queues_oidc_issuer http://127.0.0.1:%%PORT%%/oidc;'
         . 'queues_oidc_key ' . $rsa->private . ';',
     locations => 'location /v1/projects/ { queues_pubsub_api acme; }'
-        . 'location /.well-known/ { queues_oidc_discovery; }'
+        . 'location /oidc/ { queues_oidc_discovery; }'
         . 'location = /metrics { queues_metrics; }');
 my $p = NgxQueues::Pubsub->new($s);
+my $issuer = $s->url . '/oidc/acme/shop';
 my $programs = NgxQueues::Programs->new('pubsub', {
     PUBSUB_URL => $s->url, PROJECT_ID => 'shop', API_KEY => $s->key, DEADLINE => 4,
-    ISSUER => $s->url, AUDIENCE => 'orders', ACCOUNT => 'push@example.com',
+    ISSUER => $issuer, AUDIENCE => 'orders', ACCOUNT => 'push@example.com',
 });
 my $dir = $programs->dir;
 
@@ -147,10 +148,10 @@ for my $language (@languages) {
 
 # an endpoint refuses what the server has not signed, and others' tokens
 
-my %claims = (iss => $s->url, aud => 'orders', email => 'push@example.com',
+my %claims = (iss => $issuer, aud => 'orders', email => 'push@example.com',
               email_verified => JSON::PP::true, sub => 'x', iat => time,
               exp => time + 600);
-my $kid = $s->client(key => undef)->get('/.well-known/openid-configuration')
+my $kid = $s->client(key => undef)->get('/oidc/acme/shop/.well-known/openid-configuration')
     ->{json}{jwks_uri};
 
 ($kid) = map { $_->{kid} } @{ $s->client(key => undef)->get(
@@ -165,6 +166,8 @@ for my $language (@languages) {
         'an unknown key' => $other->token(\%claims, { kid => 'x' }),
         'another audience' => $rsa->token({ %claims, aud => 'x' }, { kid => $kid }),
         'another issuer' => $rsa->token({ %claims, iss => 'x' }, { kid => $kid }),
+        'another project' => $rsa->token({ %claims, iss => $s->url . '/oidc/globex/shop' },
+                                         { kid => $kid }),
         'another account' => $rsa->token({ %claims, email => 'x' }, { kid => $kid }),
         'an old token' => $rsa->token({ %claims, exp => time - 600 }, { kid => $kid }),
     );

@@ -44,10 +44,10 @@ sub reload_with {
     return is(qx{$dir/reload 2>&1}, '', 'nginx reloads without a warning');
 }
 
-sub discovery { return $anonymous->get('/.well-known/openid-configuration')->{json} }
+sub discovery { return $anonymous->get('/oidc/acme/shop/.well-known/openid-configuration')->{json} }
 
 sub published_keys {
-    return [ map { $_->{n} } @{ $anonymous->get('/.well-known/jwks.json')->{json}{keys} } ];
+    return [ map { $_->{n} } @{ $anonymous->get('/oidc/.well-known/jwks.json')->{json}{keys} } ];
 }
 
 # The modulus of a private key, as a JWKS has it.
@@ -99,8 +99,8 @@ subtest 'a push with an OIDC token' => sub {
 
     my ($header, $claims, $signature) = split /\./, ($endpoint->wait(1))[0]{headers}{authorization} =~ s/^Bearer //r;
 
-    is(decode_json(decode_base64url($claims))->{iss}, $url, 'the issuer is the base URL');
-    is(discovery()->{jwks_uri}, "$url/.well-known/jwks.json", 'which serves the discovery document');
+    is(decode_json(decode_base64url($claims))->{iss}, "$url/oidc/acme/shop", 'the issuer is the project');
+    is(discovery()->{jwks_uri}, "$url/oidc/.well-known/jwks.json", 'which serves the discovery document');
     is_deeply(published_keys(), [ modulus("$dir/oidc.pem") ], 'and the key');
     spurt("$dir/signed", "$header.$claims");
     ok(decode_base64url($signature) eq NgxQueues::Jwt::openssl(qw/dgst -sha256 -sign/, "$dir/oidc.pem", "$dir/signed"),
@@ -115,13 +115,13 @@ subtest 'http.d takes precedence' => sub {
     is_deeply(published_keys(), [ modulus("$dir/own/oidc.pem") ], 'its key replaces the generated one');
 
     stop($run, 'INT', 20);
-    spurt("$dir/http.d/added.conf", "queues_oidc_issuer http://localhost:$port;");
+    spurt("$dir/http.d/added.conf", "queues_oidc_issuer http://localhost:$port/oidc;");
     ($run) = launch(RUN_DIR => $dir, PORT => $port);
-    is(discovery()->{issuer}, "http://localhost:$port", 'its issuer applies in the next run');
+    is(discovery()->{issuer}, "http://localhost:$port/oidc/acme/shop", 'its issuer applies in the next run');
     is_deeply(published_keys(), $generated, 'which has the generated key again');
 
     reload_with('');
-    is(discovery()->{issuer}, $url, 'the default issuer returns');
+    is(discovery()->{issuer}, "$url/oidc/acme/shop", 'the default issuer returns');
 };
 
 stop($run, 'INT', 20);

@@ -48,13 +48,13 @@ my $rsa = NgxQueues::Jwt->rsa;
 my $s = NgxQueues::Server->new(workers => 2, redis => { aof => 1 },
     keys => [sha256_hex('publisher') . ' publisher pubsub.publish o/shop/in-*'],
     http => 'queues_oidc_key ' . $rsa->private . ';'
-            . 'queues_oidc_issuer http://127.0.0.1:%%PORT%%;'
+            . 'queues_oidc_issuer http://127.0.0.1:%%PORT%%/oidc;'
             . 'queues_push_allow_localhost on; client_max_body_size 16m;'
             . 'resolver ' . $dns->address . ';'
             . "server { listen 127.0.0.1:$open_port; location /v1/projects/ {"
             . ' queues_pubsub_api o; queues_auth off; } }',
     locations => 'location /v1/projects/ { queues_pubsub_api o; }'
-                 . 'location /.well-known/ { queues_oidc_discovery; }');
+                 . 'location /oidc/ { queues_oidc_discovery; }');
 
 sub start {
     my ($what, @arguments) = @_;
@@ -64,8 +64,8 @@ sub start {
     return ($out, spawn({ out => $out, env => {
         PUBSUB_URL => $s->url, PROJECT_ID => 'shop', API_KEY => $s->key,
         PUBLISHER_KEY => 'publisher', ONCE => 1, NODE_NO_WARNINGS => 1,
-        ISSUER => $s->url, SERVICE_ACCOUNT => 'push@example.com', PORT => $port,
-        ENDPOINT => $endpoint, AUDIENCE => $endpoint, SENDER_PROJECT => 'o/shop',
+        ISSUER => $s->url . '/oidc/o/shop', SERVICE_ACCOUNT => 'push@example.com',
+        ENDPOINT => $endpoint, AUDIENCE => $endpoint, PORT => $port,
         ENDPOINT_PORT => free_port(), OPEN_PORT => $open_port,
     } }, 'node', "$dir/$what.mjs", @arguments));
 }

@@ -16,7 +16,7 @@ use NgxQueues::Server;
 use NgxQueues::Wait;
 
 my $json = JSON::PP->new->canonical;
-my $configuration = '/.well-known/openid-configuration';
+my $configuration = '/acme/shop/.well-known/openid-configuration';
 my $jwks = '/.well-known/jwks.json';
 my $issuer = 'https://queues.example.com/a';
 
@@ -34,6 +34,8 @@ sub http {
 my $s = NgxQueues::Server->new(workers => 2, redis => 0,
     http => http($one->private),
     locations => 'location /.well-known/ { queues_oidc_discovery; }'
+                 . ' location /acme/ { queues_oidc_discovery; }'
+                 . ' location /oidc/ { queues_oidc_discovery; }'
                  . ' location /a/ { queues_oidc_discovery; }'
                  . ' location / { queues_api; }');
 my $c = $s->client(key => undef);
@@ -71,7 +73,7 @@ is($r->{status}, 200, 'the configuration');
 is($r->{headers}{'content-type'}, 'application/json', 'its type');
 is($r->{headers}{'cache-control'}, 'public, max-age=3600', 'its age');
 is_deeply($r->{json}, {
-    issuer => $issuer,
+    issuer => "$issuer/acme/shop",
     jwks_uri => "$issuer$jwks",
     response_types_supported => ['id_token'],
     subject_types_supported => ['public'],
@@ -88,7 +90,7 @@ is($r->{headers}{'cache-control'}, 'public, max-age=3600', 'their age');
 is($json->encode($r->{json}), set($one), 'one key, all its members');
 unlike($r->{body}, qr/"(?:d|p|q|dp|dq|qi)"/, 'and its public part alone');
 
-# where they are: the last two parts of a path count
+# a proxy can add or remove a prefix, so only the end of a path counts
 
 for my $path ($configuration, $jwks) {
     my $usual = $c->get($path)->{body};
@@ -126,7 +128,7 @@ for my $path ('/.well-known/', '/.well-known/x', '/a/jwks.json', '/a/',
     is($r->{headers}{'cache-control'}, undef, 'not to be cached');
 }
 
-$r = $c->get('/.well-known/%zz');
+$r = $c->get('/oidc/%zz');
 is($r->{status}, 400, 'a path that cannot be decoded');
 is($r->{json}{error}, 'invalid_argument', 'in JSON, too');
 is($c->get('/v1/organizations/o/projects/p/queues')->{status}, 401,

@@ -27,7 +27,7 @@ sub http {
 
 my $s = NgxQueues::Server->new(redis => 0, http => http($one),
                                api => 'queues_oidc_discovery;');
-my $issuer = 'http://127.0.0.1:' . $s->port;
+my $issuer = 'http://127.0.0.1:' . $s->port . '/acme/shop';
 my $dir = $s->dir;
 
 ok(-d "$modules/node_modules/jose", 'jose is installed')

@@ -99,9 +99,9 @@ our @locations = (
      . 'its own location', "$base $key $issuer"],
 );
 
-# an issuer, and where its keys are
+# a configured URL, and the same without its final slash
 
-our @issuers = map { [$_ => $_ =~ s{/$}{}r . '/.well-known/jwks.json'] }
+our @issuers = map { [$_ => s{/$}{}r] }
     'https://queues.example.com', 'https://queues.example.com/',
     'https://queues.example.com:8443', 'https://10.1.2.3/a/b',
     'https://[2001:db8::1]/x', 'http://localhost', 'http://localhost:8080',
@@ -132,10 +132,11 @@ sub block {
         (map { block($_->[2], @$_) } @locations),
         (map { "\n=== $_->[0]\n--- http_config\n$open $key queues_oidc_issuer "
                . "$_->[0];\n--- config\nlocation / { queues_oidc_discovery; }"
-               . "\n--- request\nGET /.well-known/openid-configuration\n"
+               . "\n--- request\nGET /o/p/.well-known/openid-configuration\n"
                . "--- response_headers\nContent-Type: application/json\n"
                . "--- response_body_like: ^"
-               . quotemeta("{\"issuer\":\"$_->[0]\",\"jwks_uri\":\"$_->[1]\",")
+               . quotemeta("{\"issuer\":\"$_->[1]/o/p\","
+                           . "\"jwks_uri\":\"$_->[1]/.well-known/jwks.json\",")
                . "\n" } @issuers),
         <DATA>);
 }

@@ -23,22 +23,22 @@ my ($one, $two) = map { NgxQueues::Jwt->rsa } 1 .. 2;
 ok(-d "$modules/node_modules/jose", 'jose is installed')
     or diag('src/tools/install test');
 
-my $discovery = 'location /.well-known/ { queues_oidc_discovery; }';
+my $discovery = 'location /oidc/ { queues_oidc_discovery; }';
 my $base;
 
 sub http {
-    return $base . 'queues_oidc_issuer http://127.0.0.1:%%PORT%%;'
+    return $base . 'queues_oidc_issuer http://127.0.0.1:%%PORT%%/oidc;'
            . join '', map { 'queues_oidc_key ' . $_->private . ';' } @_;
 }
 
 my $p = NgxQueues::PubsubPush->new(
-    http => 'queues_oidc_issuer http://127.0.0.1:%%PORT%%; queues_oidc_key '
+    http => 'queues_oidc_issuer http://127.0.0.1:%%PORT%%/oidc; queues_oidc_key '
             . $one->private . ';',
     server => $discovery);
 
 $base = $p->push->directives;
 
-my $issuer = 'http://127.0.0.1:' . $p->server->port;
+my $issuer = 'http://127.0.0.1:' . $p->server->port . '/oidc/acme/shop';
 my $dir = $p->server->dir;
 my $email = 'pusher@shop.iam.example.com';
 
@@ -73,7 +73,7 @@ sub verify {
 }
 
 sub kids {
-    my $keys = $p->server->client(key => undef)->get('/.well-known/jwks.json');
+    my $keys = $p->server->client(key => undef)->get('/oidc/.well-known/jwks.json');
 
     return map { $_->{kid} } @{ $keys->{json}{keys} };
 }

@@ -119,7 +119,8 @@ unit_signed(const char *what, EVP_PKEY *pkey, EVP_PKEY *other,
 }
 
 
-#define PROJECT  ",\"project\":\"o/p\"}"
+/* the end of "iss", and the last claim */
+#define PROJECT  "/o/p\",\"project\":\"o/p\"}"
 
 static void
 unit_tokens(void)
@@ -131,25 +132,25 @@ unit_tokens(void)
                 "{\"aud\":\"" AUD "\",\"azp\":\"" SUB "\",\"email\":\"" EMAIL
                 "\",\"sub\":\"" SUB "\",\"email_verified\":true,"
                 "\"exp\":1700003600,\"iat\":1700000000,\"iss\":\"" ISSUER
-                "\"" PROJECT);
+                PROJECT);
 
     unit_signed("one of a key of 4096 bits", unit_large, unit_rsa, EMAIL, "a",
                 "b", 1,
                 "{\"aud\":\"a\",\"azp\":\"" SUB "\",\"email\":\"" EMAIL
                 "\",\"sub\":\"" SUB "\",\"email_verified\":true,"
-                "\"exp\":3601,\"iat\":1,\"iss\":\"b\"" PROJECT);
+                "\"exp\":3601,\"iat\":1,\"iss\":\"b" PROJECT);
 
     unit_signed("nothing in it", unit_other, unit_rsa, "", "", "", 0,
                 "{\"aud\":\"\",\"azp\":\"125616242824829410043\",\"email\":\"\""
                 ",\"sub\":\"125616242824829410043\",\"email_verified\":true,"
-                "\"exp\":3600,\"iat\":0,\"iss\":\"\"" PROJECT);
+                "\"exp\":3600,\"iat\":0,\"iss\":\"" PROJECT);
 
     unit_signed("what needs an escape", unit_rsa, unit_other, "\xc3\xa9@x",
                 "\"\\\n\xff\x01", "</i>", NOW,
                 "{\"aud\":\"\\\"\\\\\\n\xef\xbf\xbd\\u0001\","
                 "\"azp\":\"104628076216695447557\",\"email\":\"\xc3\xa9@x\","
                 "\"sub\":\"104628076216695447557\",\"email_verified\":true,"
-                "\"exp\":1700003600,\"iat\":1700000000,\"iss\":\"</i>\"" PROJECT);
+                "\"exp\":1700003600,\"iat\":1700000000,\"iss\":\"</i>" PROJECT);
 
     strcpy(expected, "{\"aud\":\"");
 
@@ -162,7 +163,7 @@ unit_tokens(void)
 
     strcat(expected, "\",\"azp\":\"" SUB "\",\"email\":\"" EMAIL "\",\"sub\":\""
                      SUB "\",\"email_verified\":true,\"exp\":1700003600,"
-                     "\"iat\":1700000000,\"iss\":\"" ISSUER "\"" PROJECT);
+                     "\"iat\":1700000000,\"iss\":\"" ISSUER PROJECT);
 
     unit_signed("nothing but escapes", unit_rsa, unit_other, EMAIL, audience,
                 ISSUER, NOW, expected);
@@ -222,7 +223,7 @@ unit_published(void)
     unit_ok(ok, "the set is a JWKS", NULL);
 
     ngx_memzero(&rules, sizeof(rules));
-    rules.issuer = unit_text(ISSUER);
+    rules.issuer = unit_text(ISSUER "/o/p");
     rules.audience = unit_text(AUD);
 
     ngx_queues_base_oidc_keys_destroy(keys);

@@ -1,9 +1,9 @@
 // Receives the pushes of a subscription that has an oidcToken. It accepts only tokens
-// that the server has signed for this audience, account and project.
+// that the issuer, which is one project, has signed for this audience and account.
 // On SIGTERM, it finishes the requests in progress and exits.
 //
-//	ISSUER=https://queues.example.com AUDIENCE=orders ACCOUNT=push@example.com \
-//	SENDER_PROJECT=acme/shop PORT=8081 go run endpoint.go
+//	ISSUER=https://queues.example.com/oidc/acme/shop AUDIENCE=orders \
+//	ACCOUNT=push@example.com PORT=8081 go run endpoint.go
 package main
 
 import (
@@ -91,7 +91,7 @@ func decode(part string, value interface{}) error {
 	return json.Unmarshal(text, value)
 }
 
-func (k *keys) verify(authorization, audience, account, project string) error {
+func (k *keys) verify(authorization, audience, account string) error {
 	parts := strings.Split(strings.TrimPrefix(authorization, "Bearer "), ".")
 	if len(parts) != 3 {
 		return errors.New("no token")
@@ -99,7 +99,6 @@ func (k *keys) verify(authorization, audience, account, project string) error {
 	var header struct{ Alg, Kid string }
 	var payload struct {
 		Iss, Aud, Email string
-		Project         string
 		Verified        bool `json:"email_verified"`
 		Iat, Exp        int64
 	}
@@ -128,10 +127,6 @@ func (k *keys) verify(authorization, audience, account, project string) error {
 	if payload.Iss != k.issuer || payload.Aud != audience || payload.Email != account ||
 		!payload.Verified {
 		return errors.New("wrong issuer, audience or service account")
-	}
-	// Any project can choose the audience and the account.
-	if project != "" && payload.Project != project {
-		return errors.New("wrong or missing project")
 	}
 	if payload.Iat-60 > now || payload.Exp+60 < now {
 		return errors.New("the token is expired or not yet valid")
@@ -192,10 +187,6 @@ func main() {
 	if port == "" {
 		port = "8081"
 	}
-	project := os.Getenv("SENDER_PROJECT")
-	if project == "" {
-		log.Print("Warning: SENDER_PROJECT is not set, so every project of the server can push to this endpoint")
-	}
 	k := &keys{issuer: os.Getenv("ISSUER")}
 	l := open(name)
 
@@ -207,7 +198,7 @@ func main() {
 			return
 		}
 		if err := k.verify(r.Header.Get("Authorization"), os.Getenv("AUDIENCE"),
-			os.Getenv("ACCOUNT"), project); err != nil {
+			os.Getenv("ACCOUNT")); err != nil {
 			http.Error(w, err.Error(), http.StatusUnauthorized)
 			return
 		}

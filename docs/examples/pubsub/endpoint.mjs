@@ -1,16 +1,15 @@
 // Receives the pushes of a subscription with an oidcToken. It accepts only tokens
-// that the server signed for this audience, account and project.
+// that the issuer, which is one project, signed for this audience and account.
 // On SIGTERM, it finishes the requests in progress and exits.
 //
-//   ISSUER=https://queues.example.com AUDIENCE=orders ACCOUNT=push@example.com \
-//   SENDER_PROJECT=acme/shop PORT=8081 node endpoint.mjs
+//   ISSUER=https://queues.example.com/oidc/acme/shop AUDIENCE=orders \
+//   ACCOUNT=push@example.com PORT=8081 node endpoint.mjs
 
 import { appendFileSync, existsSync, readFileSync } from "node:fs"
 import { createServer } from "node:http"
 import { createRemoteJWKSet, jwtVerify } from "jose"
 
-const { ISSUER: issuer, AUDIENCE: audience, ACCOUNT, SENDER_PROJECT, PORT = "8081", DONE = "done.txt" } = process.env
-if (!SENDER_PROJECT) console.warn("Warning: SENDER_PROJECT is not set, so every project of the server can push to this endpoint")
+const { ISSUER: issuer, AUDIENCE: audience, ACCOUNT, PORT = "8081", DONE = "done.txt" } = process.env
 
 const discovery = await fetch(`${issuer}/.well-known/openid-configuration`)
 const keys = createRemoteJWKSet(new URL((await discovery.json()).jwks_uri))
@@ -20,8 +19,6 @@ async function verify(authorization) {
   if (!token) throw new Error("no token")
   const { payload } = await jwtVerify(token, keys, { issuer, audience, algorithms: ["RS256"] })
   if (payload.email !== ACCOUNT || !payload.email_verified) throw new Error("wrong service account")
-  // Any project can choose the audience and the account.
-  if (SENDER_PROJECT && payload.project !== SENDER_PROJECT) throw new Error("wrong or missing project")
 }
 
 // Delivery is at least once, so skip ids that are already done. With a database,

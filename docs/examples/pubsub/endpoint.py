@@ -1,9 +1,9 @@
 # Receives the pushes of a subscription that has an oidcToken. It accepts only tokens
-# that the server has signed for this audience, account and project.
+# that the issuer, which is one project, has signed for this audience and account.
 # On SIGTERM, it finishes the requests in progress and exits.
 #
-#   ISSUER=https://queues.example.com AUDIENCE=orders ACCOUNT=push@example.com \
-#   SENDER_PROJECT=acme/shop PORT=8081 python3 endpoint.py
+#   ISSUER=https://queues.example.com/oidc/acme/shop AUDIENCE=orders \
+#   ACCOUNT=push@example.com PORT=8081 python3 endpoint.py
 
 import base64
 import hashlib
@@ -12,7 +12,6 @@ import json
 import os
 import signal
 import sqlite3
-import sys
 import threading
 import time
 import urllib.request
@@ -20,7 +19,6 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 ISSUER, AUDIENCE = os.environ["ISSUER"], os.environ["AUDIENCE"]
 ACCOUNT, DONE = os.environ["ACCOUNT"], os.environ.get("DONE", "done.sqlite")
-SENDER_PROJECT = os.environ.get("SENDER_PROJECT")
 LIMIT = 16 << 20                                               # maximum bytes per request
 
 
@@ -56,7 +54,7 @@ KEYS = Keys()
 
 
 # Verifies RS256 with the standard library: the signature, raised to e, must equal the
-# whole PKCS #1 block for this digest. PyJWT or google-auth can replace this function.
+# whole PKCS #1 block for this digest. PyJWT can replace this function.
 def verify(authorization):
     scheme, _, token = authorization.partition(" ")
     signed, _, signature = token.rpartition(".")
@@ -78,9 +76,6 @@ def verify(authorization):
         raise ValueError("the token is expired or not yet valid")
     if payload["email"] != ACCOUNT or payload["email_verified"] is not True:
         raise ValueError("wrong service account")
-    # Any project can choose the audience and the account.
-    if SENDER_PROJECT and payload.get("project") != SENDER_PROJECT:
-        raise ValueError("wrong or missing project")
 
 
 # Delivery is at least once, so skip a message whose id is already stored. Store the
@@ -121,10 +116,6 @@ class Endpoint(BaseHTTPRequestHandler):
         self.end_headers()
         self.log_message("%s", why)
 
-
-if not SENDER_PROJECT:
-    print("Warning: SENDER_PROJECT is not set, so every project of the server "
-          "can push to this endpoint", file=sys.stderr)
 
 database = sqlite3.connect(DONE)
 database.execute("CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, body TEXT)")

@@ -51,7 +51,8 @@ ngx_queues_base_oidc_claims(ngx_queues_json_t *out,
     ngx_queues_json_uint(out, "exp", (uint64_t) claims->now
                                      + NGX_QUEUES_BASE_OIDC_LIFETIME);
     ngx_queues_json_uint(out, "iat", (uint64_t) claims->now);
-    ngx_queues_json_string(out, "iss", &claims->issuer);
+    ngx_queues_json_format(out, "iss", "%V/%V", &claims->issuer,
+                           &claims->sender.project);
     ngx_queues_json_string(out, "project", &claims->sender.project);
     ngx_queues_json_end_object(out);
 }

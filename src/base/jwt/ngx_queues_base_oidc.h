@@ -60,7 +60,7 @@ typedef struct {
 
 
 typedef struct {
-    ngx_str_t                          issuer;
+    ngx_str_t                          issuer;    /* without the project */
     ngx_queues_base_oidc_sender_t      sender;
     int64_t                            now;       /* seconds since 1970 */
 } ngx_queues_base_oidc_claims_t;

@@ -64,7 +64,7 @@ await run({
       const oidcToken = { serviceAccountEmail: "push@example.com", audience: "orders" }
       await subscribe(clients, "pushed", { pushConfig: { pushEndpoint, oidcToken } }, project.split("/")[1])
       await until(() => tokens.has(project), 30)
-      const { payload } = await jwtVerify(tokens.get(project), keys, { issuer: ISSUER, audience: "orders" })
+      const { payload } = await jwtVerify(tokens.get(project), keys, { issuer: `${ISSUER}/${project}`, audience: "orders" })
       assert.equal(payload.project, project)
       subjects.add(payload.sub).add(payload.azp)
     }

@@ -19,7 +19,7 @@ const requests = []
 const failures = new Map()
 
 const server = await endpoint({
-  issuer: process.env.ISSUER, project: process.env.SENDER_PROJECT, account, audience: [audience, at("/default")],
+  issuer: process.env.ISSUER, account, audience: [audience, at("/default")],
   handle(body, { url, method, headers }) {
     requests.push({ url, method, headers, body, at: Date.now() })
     if (url.startsWith("/picky") && data({ body }).startsWith("bad")) throw new Error("rejected")
