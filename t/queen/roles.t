@@ -114,3 +114,14 @@ DELETE /api/v1/resources/queues/events
 --- more_headers eval: ::bearer(roles => ['admin', 'queen.*@acme/shop/*'])
 --- no_error_log
 is ignored
+
+
+
+=== TEST 7: beside another roles claim, "role" is the application's own
+--- http_config
+    queues_jwt_roles_claim queues;
+--- config
+    location /api/v1/ { queues_queen_api acme/shop; }
+--- request eval: [('DELETE /api/v1/resources/queues/events') x 2]
+--- more_headers eval: [::bearer(role => 'admin'), ::bearer(queues => ['admin'])]
+--- error_code eval: [403, 200]

@@ -200,13 +200,22 @@ static unit_token_t  unit_roles[] = {
     { HS, "{" EXP ",\"a\":{\"b\":[\"admin\",\"p@o\",\"read-only\"]}}",
       "me+5[p@o]" },
     { HS, "{" EXP ",\"a\":{\"b\":\"read-write x write-only\"}}", "me+10" },
-    { HS, "{" EXP ",\"role\":\"read-\\u006fnly\"}", "me+4" },
+    { HS, "{" EXP ",\"role\":\"admin\"}", "me" },
     { HS, "{" EXP ",\"role\":\"read-only\",\"a\":{\"b\":[\"write-only\"]}}",
-      "me+12" },
-    { HS, "{" EXP ",\"role\":[\"admin\"],\"a\":{\"b\":[\"Admin\",\"admins\"]}}",
-      "me" },
+      "me+8" },
     { HS, "{" ONLY ",\"sub\":\"s\\u0075b\",\"a\":{\"b\":\"p@o\"}}",
       "sub[p@o]" },
+};
+
+
+/* with the default roles claim, "role" counts too */
+
+static unit_token_t  unit_default_roles[] = {
+    { HS, "{" EXP ",\"role\":\"read-\\u006fnly\"}", "me+4" },
+    { HS, "{" EXP ",\"role\":\"read-only\",\"roles\":[\"write-only\"]}",
+      "me+12" },
+    { HS, "{" EXP ",\"role\":[\"admin\"],\"roles\":[\"Admin\",\"admins\"]}",
+      "me" },
 };
 
 
@@ -508,6 +517,11 @@ unit_test_roles(void)
     keys = unit_load(SECRET);
 
     unit_shown(keys, unit_roles, UNIT_ROWS(unit_roles), &unit_rules);
+
+    rules = unit_rules;
+    ngx_str_set(&rules.roles, "roles");
+
+    unit_shown(keys, unit_default_roles, UNIT_ROWS(unit_default_roles), &rules);
 
     rules = unit_rules;
     rules.loose = 1;

@@ -75,7 +75,10 @@ ngx_queues_base_jwt_claims(ngx_queues_base_json_value_t *payload,
 
     room += claims->subject.len;
 
-    role = ngx_queues_base_jwt_get(&object, "role");
+    /* beside another roles claim, "role" is the application's own */
+
+    role = ngx_queues_text_is(&rules->roles, "roles")
+           ? ngx_queues_base_jwt_get(&object, "role") : NULL;
 
     if (role && role->type == NGX_QUEUES_BASE_JSON_STRING) {
         word.data = room;
