@@ -15,10 +15,9 @@ use NgxQueues::Wait;
 
 my $server = NgxQueues::Server->new(http => 'log_format method $request_method;', locations => <<'END');
 access_log %%DIR%%/methods method;
-queues_auth off;
-location /             { queues_api; }
-location /v1/projects/ { queues_pubsub_api acme; }
-location /api/v1/      { queues_queen_api acme/shop; }
+location /             { queues_api; queues_auth off; }
+location /v1/projects/ { queues_pubsub_api acme; queues_auth off; }
+location /api/v1/      { queues_queen_api acme/shop; queues_auth off; }
 location /hidden/      { proxy_pass http://127.0.0.1:%%PORT%%/; proxy_hide_header Queues-Scope; }
 location = /closed/api/v1/ { return 444; }
 location /closed/      { proxy_pass http://127.0.0.1:%%PORT%%/; }

@@ -25,6 +25,7 @@ my @elsewhere = (
     ['docs/operate/backup.md', 'sh', qr/./, 't/deb/deploy.t'],
     ['docs/operate/cluster.md', 'sh', qr/--cluster import/, 't/stored/cluster.t'],
     ['docs/operate/cluster.md', 'sh', qr/GETKEYSINSLOT/, 't/redis/cluster_scripts.t'],
+    ['docs/operate/memory.md', 'sh', qr/queues purge/, 't/redis/expiry_memory.t'],
     ['docs/operate/spool.md', 'sh', qr/./, 't/docs/guides_spool.t'],
     ['docs/security.md', 'redis', qr/^ACL SETUSER/, 't/redis/acl.t'],
     ['docs/security.md', 'sh', qr/CLIENT KILL/, 't/redis/default_user_repair.t'],
