@@ -68,7 +68,7 @@ sub run_nginx {
     my ($right, $said) = $nginx->check($text);
 
     ok($right, where($block) . ": nginx -t") or diag($said);
-    unlike($said, qr/\[warn\]/, 'without a warning');
+    unlike($said, qr/\[warn\]/, where($block) . ': no warning');
 }
 
 # what is Prometheus', by promtool

@@ -124,7 +124,7 @@ for my $kind (qw/standard fifo/) {
             expiry => sub {
                 my ($queue) = @_;
 
-                $queue->client->patch($queue->path, { retentionSeconds => 60 });
+                $queue->client->patch($queue->path, { retentionSeconds => 60, redrivePolicy => undef });
                 $server->redis->advance(61);
                 wait_for { $queue->counts eq '0 0 0' };
             },

@@ -29,7 +29,7 @@ sub newer {
     return $r->call('FCALL', "newer_$name", 1, $root, @arguments);
 }
 
-my @settings = ('standard', 30, 1, 600, 2, 1024, 0, '', 0, 5, 6, 2, 60, 1);
+my @settings = ('standard', 30, 1, 600, 2, 1024, 0, '', 0, 5, 6, 2, 60, 1, 0);
 my @old = ('q00000000001', uuid(1), 'old', @settings);
 my @new = ('q00000000002', uuid(2), 'new', @settings);
 
@@ -37,10 +37,10 @@ my @options = ('5,60', 1, 1, 3, '14,1,1', 1);
 
 my $old = f('queue_create', @old, @options, 'key1', 'hash');
 my $new = newer('queue_create', @new, 42, @options, 'key2', 'hash');
-my @known = @$new[0 .. 18, 20 .. $#$new];
-my @completed = (@$old[0 .. 18], 7, @options, 0, 0, 0, '');
+my @known = @$new[0 .. 19, 21 .. $#$new];
+my @completed = (@$old[0 .. 19], 7, @options, 0, 0, 0, '');
 
-is_deeply($new, [@new[0 .. 11], @$new[12, 13], 5, 6, 2, 60, 1, 42, @options, 0, 0, 0, ''],
+is_deeply($new, [@new[0 .. 11], @$new[12, 13], 5, 6, 2, 60, 1, 0, 42, @options, 0, 0, 0, ''],
           'it is the last argument and column before the options');
 is($r->call('HGET', "$root:q:$new[0]", 'extra'), 42, 'it is stored by name');
 is_deeply(newer('queue_get', 'nnew'), $new, 'it is read');
@@ -60,12 +60,12 @@ is_deeply(newer('queue_get', 'nold'), \@completed,
 is_deeply(newer('queue_create', @old, 42, @options, 'key1', 'hash'), \@completed,
           'so has an older stored reply');
 
-is(newer('queue_update', 'nold', extra => 9)->[19], 9, 'it can be updated');
+is(newer('queue_update', 'nold', extra => 9)->[20], 9, 'it can be updated');
 f('queue_update', 'nold', vt => 5);
-is(newer('queue_get', 'nold')->[19], 9, 'an update by the other library keeps it');
+is(newer('queue_get', 'nold')->[20], 9, 'an update by the other library keeps it');
 
 $r->call('DEL', "$root:q:$old[0]");
-is(newer('queue_get', 'nold')->[19], 7, 'a rebuilt hash has the default');
+is(newer('queue_get', 'nold')->[20], 7, 'a rebuilt hash has the default');
 
 # A switch that takes over the field is_paused needs no effect of its own.
 

@@ -39,7 +39,7 @@ sub build {
     $r->call('FLUSHALL');
     my @o = (kind => $fifo ? 'fifo' : 'standard');
     $dead = create('dead', @o);
-    $q = create('q', @o, dlq => $dead, mrc => 2);
+    $q = create('q', @o, dlq => $dead, mrc => 2, oe => 2);
 
     post($q, 'x', 'x1', 'x2');
     get(2, 0);

@@ -70,7 +70,10 @@ sub whole {
             while $text =~ s/^(queues_signature\s(?:"[^"]*"|[^;"])*;)//m;
         $text = "server {\nlisten 8080;\n$text\n}"
             if $top{location} && !$top{server};
-        $text = "http {\n$signatures\n$text\n}";
+
+        # The file around a fragment starts the module, and has a resolver.
+        $text .= "\nresolver 127.0.0.1;" if $text !~ /^\s*resolver\s/m;
+        $text = "http {\n$signatures\n$text\nqueues_queue docs/docs/docs;\n}";
     }
 
     my $dir = $self->{dir};
@@ -89,7 +92,7 @@ sub whole {
     $text =~ s/^http\s*\{/http {\n$missing/m;
     $text =~ s/^\s*load_module\s.*?queues.*?;//mg;
     $text =~ s/^\s*(?:user|pid|error_log)\s[^;]*;//mg;
-    $text .= "\nevents {}\n" if !$top{events};
+    $text .= "\nevents { worker_connections 1024; }\n" if !$top{events};     # as nginx ships it
 
     my $module = $ENV{NGX_QUEUES_MODULE};
 
