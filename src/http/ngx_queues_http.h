@@ -240,6 +240,10 @@ ngx_chain_t *ngx_queues_http_buffer_response(ngx_http_request_t *r,
 
 ngx_queues_http_encoding_e ngx_queues_http_encoding(ngx_http_request_t *r);
 
+/* Returns a body's encoding after one more Content-Encoding header. */
+ngx_queues_http_encoding_e ngx_queues_http_encoding_add(
+    ngx_queues_http_encoding_e earlier, ngx_str_t *value);
+
 /*
  * Decodes op->body, or sets op->body_status.  NGX_AGAIN if that takes more than
  * "allowance" bytes; NGX_ERROR when out of memory.

@@ -1,16 +1,12 @@
 
 /*
- * The Content-Encoding of request bodies.
+ * Reads Content-Encoding headers, and decodes request bodies.
  */
 
 #include "ngx_queues_http.h"
 #include "../base/text/ngx_queues_base_text.h"
 #include "../conf/ngx_queues_conf.h"
 #include "../net/ngx_queues_net_inflate.h"
-
-
-static ngx_queues_http_encoding_e ngx_queues_http_encoding_add(
-    ngx_queues_http_encoding_e earlier, ngx_str_t *value);
 
 
 ngx_queues_http_encoding_e
@@ -38,14 +34,18 @@ ngx_queues_http_encoding(ngx_http_request_t *r)
 }
 
 
-static ngx_queues_http_encoding_e
+ngx_queues_http_encoding_e
 ngx_queues_http_encoding_add(ngx_queues_http_encoding_e earlier,
     ngx_str_t *value)
 {
-    /* some clients put the charset of a plain body into this header */
+    /*
+     * Applications set "none" to turn off their web server's compression, and
+     * some put the charset of a plain body into this header.
+     */
 
     if (value->len == 0
         || ngx_queues_text_is_nocase(value, "identity")
+        || ngx_queues_text_is_nocase(value, "none")
         || ngx_queues_text_is_nocase(value, "utf-8")
         || ngx_queues_text_is_nocase(value, "utf8"))
     {

@@ -98,9 +98,10 @@ Content-Encoding: Deflate
 --- error_code eval
 [(201, 200, 201) x 2]
 
-=== identity and a misplaced charset mean no encoding
+=== identity, none and a misplaced charset mean no encoding
 --- more_headers
 Content-Encoding: identity
+Content-Encoding: none
 Content-Encoding: UTF-8
 --- request eval
 ::sends('abcd', sub { $_ })

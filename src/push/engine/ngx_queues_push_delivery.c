@@ -211,6 +211,7 @@ ngx_queues_push_delivery_start(ngx_queues_push_delivery_t *d)
         .timeout = d->config->timeout,
         .status_decides = (d->config->format == &ngx_queues_push_format_raw
                            && !d->awaited_until),
+        .may_list_failed = (d->config->format->failed != NULL),
         .body = d->body,
         .original = d->original,
         .reply_pool = d->awaited_until ? d->pool : NULL,

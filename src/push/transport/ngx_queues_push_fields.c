@@ -260,28 +260,8 @@ static ngx_int_t
 ngx_queues_push_field_encoding(ngx_queues_push_response_t *response,
     ngx_str_t *value)
 {
-    ngx_queues_http_encoding_e  encoding;
-
-    if (value->len == 0 || ngx_queues_text_is_nocase(value, "identity")) {
-        return NGX_OK;
-    }
-
-    if (ngx_queues_text_is_nocase(value, "gzip")
-        || ngx_queues_text_is_nocase(value, "x-gzip"))
-    {
-        encoding = NGX_QUEUES_HTTP_GZIP;
-
-    } else if (ngx_queues_text_is_nocase(value, "deflate")) {
-        encoding = NGX_QUEUES_HTTP_DEFLATE;
-
-    } else {
-        encoding = NGX_QUEUES_HTTP_UNSUPPORTED;
-    }
-
-    /* several one after another are not undone */
-
-    response->encoding = (response->encoding == NGX_QUEUES_HTTP_IDENTITY)
-                         ? encoding : NGX_QUEUES_HTTP_UNSUPPORTED;
+    response->encoding = ngx_queues_http_encoding_add(response->encoding,
+                                                      value);
 
     return NGX_OK;
 }
