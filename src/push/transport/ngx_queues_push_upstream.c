@@ -11,6 +11,10 @@ static void ngx_queues_push_upstream_init(ngx_queues_push_attempt_t *a);
 static ngx_int_t ngx_queues_push_upstream_create_request(ngx_http_request_t *r);
 static ngx_int_t ngx_queues_push_upstream_output(void *data, ngx_chain_t *in);
 static ngx_int_t ngx_queues_push_upstream_process(ngx_http_request_t *r);
+static ngx_int_t ngx_queues_push_upstream_complete(ngx_queues_push_attempt_t *a,
+    ngx_http_upstream_t *u);
+static ngx_int_t ngx_queues_push_upstream_discard(ngx_queues_push_attempt_t *a,
+    ngx_http_upstream_t *u);
 static ngx_uint_t ngx_queues_push_upstream_is_408(ngx_buf_t *b);
 static void ngx_queues_push_upstream_finalize(ngx_http_request_t *r,
     ngx_int_t rc);
@@ -164,6 +168,11 @@ ngx_queues_push_upstream_output(void *data, ngx_chain_t *in)
         a->request_end = ngx_queues_push_tls_written(c);
     }
 
+    if (rc != NGX_AGAIN && a->response.early) {
+        ngx_queues_push_attempt_answered(a);
+        return NGX_ERROR;
+    }
+
     if (rc == NGX_ERROR) {
 
         /* the endpoint may have responded before it closed: go on to read */
@@ -208,6 +217,10 @@ ngx_queues_push_upstream_process(ngx_http_request_t *r)
 
     a->response.raw = (size_t) u->state->bytes_received;
 
+    if (a->response.early) {
+        return ngx_queues_push_upstream_discard(a, u);
+    }
+
     rc = ngx_queues_push_response_parse(a, &reason);
 
     if (a->response.part == NGX_QUEUES_PUSH_BODY
@@ -223,12 +236,59 @@ ngx_queues_push_upstream_process(ngx_http_request_t *r)
     }
 
     if (rc == NGX_OK) {
-        a->response.complete = 1;
-        ngx_queues_push_attempt_answered(a);
-
-    } else {
-        ngx_queues_push_response_cut(a, reason);
+        return ngx_queues_push_upstream_complete(a, u);
     }
+
+    ngx_queues_push_response_cut(a, reason);
+
+    return NGX_ERROR;
+}
+
+
+/*
+ * An endpoint may respond first and read afterwards, so a 2xx waits for the
+ * rest of the request (RFC 9110, 7.5).  An error or a close declines that rest
+ * (RFC 9112, 9.5).
+ */
+
+static ngx_int_t
+ngx_queues_push_upstream_complete(ngx_queues_push_attempt_t *a,
+    ngx_http_upstream_t *u)
+{
+    a->response.complete = 1;
+
+    if (u->request_body_blocked
+        && a->response.keepalive
+        && a->response.status.code < NGX_HTTP_SPECIAL_RESPONSE)
+    {
+        a->response.early = 1;
+        return ngx_queues_push_upstream_discard(a, u);
+    }
+
+    ngx_queues_push_attempt_answered(a);
+
+    return NGX_ERROR;
+}
+
+
+/* Drops what follows an early 2xx.  An endless stream would stall the worker. */
+
+static ngx_int_t
+ngx_queues_push_upstream_discard(ngx_queues_push_attempt_t *a,
+    ngx_http_upstream_t *u)
+{
+    if (u->buffer.pos != u->buffer.last) {
+        a->response.keepalive = 0;
+    }
+
+    u->buffer.pos = u->buffer.start;
+    u->buffer.last = u->buffer.start;
+
+    if (a->response.raw <= NGX_QUEUES_PUSH_RAW_MAX) {
+        return NGX_AGAIN;
+    }
+
+    ngx_queues_push_attempt_answered(a);
 
     return NGX_ERROR;
 }

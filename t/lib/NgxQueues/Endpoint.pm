@@ -10,7 +10,8 @@ package NgxQueues::Endpoint;
 # new: files (certificate, key), certificates ({ name => files }: for this name
 # in SNI), version ('TLSv1_1': only this one), demanding (1: clients must have a
 # certificate), plain (1: without TLS), rcvbuf (bytes of its sockets' receive
-# buffers), host ('127.0.0.1'), port, slots (connections that it serves at a time).
+# buffers), mss (bytes per TCP segment; without it, nginx's send buffer takes a
+# whole request), host ('127.0.0.1'), port, slots (connections that it serves at a time).
 #
 # on(PATH, BEHAVIOUR...): of requests with this path, the query not counted; '*'
 # for all that have none of their own. The first one is for the first request
@@ -53,7 +54,8 @@ package NgxQueues::Endpoint;
 #                       'half': and the half of the body
 #     end               what comes then: 'keep' (the next request), 'close',
 #                       'fin' (without TLS' notice), 'reset', 'hang', 'linger'
-#                       (what comes is read until the peer closes); 'keep', or
+#                       (what comes is read until the peer closes), 'read' (with
+#                       at: the rest of the request, then the next); 'keep', or
 #                       for http10 'close', for at 'linger', for cut 'hang'
 #     idle              a connection that is kept is closed after so many
 #                       seconds without a request

@@ -7,7 +7,8 @@ package NgxQueues::Proxy;
 #     $proxy->on('192.0.2.1', { respond => ["HTTP/1.1 403 Forbidden\r\n\r\n"] }, {});
 #     my @requests = $proxy->requests;      # { head, host, is_open }
 #
-# Options: host and port (where it listens), slots (connections that it accepts at a time).
+# Options: host and port (where it listens), slots (connections that it accepts at a time),
+# rcvbuf and mss (as in NgxQueues::Endpoint).
 #
 # on(HOST, BEHAVIOR...) applies to the next requests for that host, or with '*' for any
 # other. The last behavior stays. Without "respond", the response is a 200.
@@ -21,7 +22,7 @@ use warnings;
 
 use IO::Select;
 use IO::Socket::INET;
-use Socket qw/IPPROTO_TCP SOL_SOCKET SO_ATTACH_FILTER TCP_NODELAY/;
+use Socket qw/IPPROTO_TCP SOL_SOCKET SO_ATTACH_FILTER SO_RCVBUF TCP_MAXSEG TCP_NODELAY/;
 use Time::HiRes 'sleep';
 
 use NgxQueues::Helper;
@@ -103,6 +104,9 @@ sub start_listening {
     $listener = IO::Socket::INET->new(LocalAddr => "$options->{host}:$options->{port}",
                                       Listen => 4096, ReuseAddr => 1)
         or die "listen: $!\n";
+
+    setsockopt $listener, SOL_SOCKET, SO_RCVBUF, 0 + $options->{rcvbuf} if $options->{rcvbuf};
+    setsockopt $listener, IPPROTO_TCP, TCP_MAXSEG, 0 + $options->{mss} if $options->{mss};
 
     return 1;
 }

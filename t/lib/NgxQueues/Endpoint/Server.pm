@@ -9,7 +9,7 @@ use warnings;
 use Errno qw/EAGAIN EWOULDBLOCK EINTR/;
 use IO::Socket::IP;
 use IO::Socket::SSL;
-use Socket qw/SOL_SOCKET SO_ATTACH_FILTER SO_LINGER SO_RCVBUF/;
+use Socket qw/IPPROTO_TCP SOL_SOCKET SO_ATTACH_FILTER SO_LINGER SO_RCVBUF TCP_MAXSEG/;
 use Time::HiRes 'time';
 
 use NgxQueues::Endpoint::Answer;
@@ -73,6 +73,8 @@ sub bind_port {
 
     setsockopt $listen, SOL_SOCKET, SO_RCVBUF, $config->{rcvbuf}
         if $config->{rcvbuf};
+    setsockopt $listen, IPPROTO_TCP, TCP_MAXSEG, 0 + $config->{mss}
+        if $config->{mss};
 }
 
 sub has_slot {
@@ -327,6 +329,7 @@ sub advance {
         begin($c, $1);
     }
 
+    return read_rest($c) if $c->{state} eq 'rest';
     return if $c->{state} ne 'body';
 
     my $r = $c->{request};
@@ -351,6 +354,22 @@ sub advance {
             ? $c->{behaviour}{rejection} // { status => 500 } : $c->{behaviour});
         steps($c);
     }
+}
+
+sub read_rest {
+    my ($c) = @_;
+
+    my $request = $c->{request};
+    my $length = $request->{headers}{'content-length'};
+
+    $request->{body} .= substr $c->{in}, 0, $length - length $request->{body}, '';
+
+    return if length $request->{body} < $length;
+
+    $request->{whole} = 1;
+    push @news, $request;
+
+    return ending($c, 'keep');
 }
 
 sub begin {
@@ -470,6 +489,11 @@ sub ending {
         $c->{state} = 'head';
         $c->{wake} = time + $idle if defined $idle;
         advance($c) if length $c->{in};
+
+    } elsif ($how eq 'read') {
+        delete $c->{deaf};
+        $c->{state} = 'rest';
+        read_rest($c);
 
     } elsif ($how eq 'hang') {
         $c->{steps} = [];
