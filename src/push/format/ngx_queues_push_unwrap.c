@@ -277,6 +277,18 @@ ngx_queues_push_unwrap_body(ngx_str_t *body, ngx_str_t *stored,
 }
 
 
+/*
+ * Whether the message was stored with "request".  A schedule's message can have
+ * a URI too, but no method.
+ */
+
+static ngx_uint_t
+ngx_queues_push_unwrap_is_request(ngx_queues_push_delivery_t *d)
+{
+    return d->original && d->original->method.len;
+}
+
+
 /* fills d->head and d->original */
 
 static ngx_int_t
@@ -315,14 +327,57 @@ ngx_queues_push_unwrap_head(ngx_queues_push_unwrap_t *u,
         }
     }
 
-    /* a schedule's message has a URI, but was never a request */
-
-    if (!u->has_agent && (d->original == NULL || d->original->method.len == 0))
-    {
+    if (!u->has_agent && !ngx_queues_push_unwrap_is_request(d)) {
         u->pos = ngx_queues_base_copy(u->pos, NGX_QUEUES_PUSH_AGENT);
     }
 
     d->head.len = u->pos - d->head.data;
+
+    return NGX_OK;
+}
+
+
+/*
+ * Frameworks ignore a JSON body that lacks its type.  But with that type,
+ * Express rejects everything except an object or an array.
+ */
+
+static ngx_int_t
+ngx_queues_push_unwrap_default_type(ngx_queues_push_delivery_t *d)
+{
+    uint64_t                      *objects;
+    ngx_uint_t                     depth;
+    const char                    *error;
+    ngx_queues_base_json_value_t   value;
+
+    static ngx_str_t  content_type = ngx_string("Content-Type");
+
+    if (ngx_queues_push_unwrap_is_request(d)
+        || ngx_queues_push_has_header(&d->head, &content_type))
+    {
+        return NGX_OK;
+    }
+
+    /* the API's limit on nesting does not apply to a body */
+
+    depth = d->body.len / 2;
+
+    objects = ngx_palloc(d->pool, (depth / 64 + 1) * sizeof(uint64_t));
+    if (objects == NULL) {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_base_json_parse_deep(&d->body, objects, depth, &value, &error)
+        == NGX_OK
+        && (value.type == NGX_QUEUES_BASE_JSON_OBJECT
+            || value.type == NGX_QUEUES_BASE_JSON_ARRAY))
+    {
+        d->head.len = ngx_queues_base_copy(d->head.data + d->head.len,
+                                           NGX_QUEUES_PUSH_JSON_TYPE)
+                      - d->head.data;
+    }
+
+    (void) ngx_pfree(d->pool, objects);
 
     return NGX_OK;
 }
@@ -352,7 +407,8 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
     d->body.data = ngx_pnalloc(d->pool,
                            message->body.len + message->attributes.len
                            + ngx_queues_push_unwrap_own_length()
-                           + sizeof(NGX_QUEUES_PUSH_AGENT));
+                           + sizeof(NGX_QUEUES_PUSH_AGENT)
+                           + sizeof(NGX_QUEUES_PUSH_JSON_TYPE));
     if (d->body.data == NULL) {
         return NGX_ERROR;
     }
@@ -368,7 +424,9 @@ ngx_queues_push_unwrap_request(ngx_queues_push_delivery_t *d,
     d->message_id.data = d->messages[0].id;
     d->message_id.len = NGX_QUEUES_BASE_UUID_LEN;
 
-    if (ngx_queues_push_resign(d, message) != NGX_OK) {
+    if (ngx_queues_push_unwrap_default_type(d) != NGX_OK
+        || ngx_queues_push_resign(d, message) != NGX_OK)
+    {
         return NGX_ERROR;
     }
 
