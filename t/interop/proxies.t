@@ -178,11 +178,14 @@ for my $name (sort keys %PROXIES) {
             my $end = $OUTAGES{$outage}->($name, \$pid);
             my ($patient) = customer($p, $endpoint{'hooks.example.com'}, retryPolicy => { delaysSeconds => [3600] });
             my ($plain, $dead) = customer($p, $endpoint{'hooks.example.com'});
+            my $is_unreachable = $outage eq 'killed';
 
-            ok(wait_for(sub { $dead->counts eq '3 0 0' }, 60), 'without a retry policy, the events are dead letters');
-            like(wait_for(sub { error_of($patient) }, 60), qr/sender's proxy/, 'the error names the proxy');
+            ok(wait_for(sub { $dead->counts eq '3 0 0' }, 60), 'without a retry policy, the events are dead letters')
+                if !$is_unreachable;
 
             for my $s ($patient, $plain) {
+                like(wait_for(sub { error_of($s) }, 60), qr/sender's proxy/, 'the error names the proxy');
+
                 my $advice = expect($s->queue->get, 200)->{problems}[0]{advice};
 
                 unlike($advice, qr/endpoint/, 'the advice does not blame the endpoint');
@@ -192,6 +195,7 @@ for my $name (sort keys %PROXIES) {
             $end->();
             ok($patient->done(60), 'with a policy, they wait until it works');
             is(join('', sort map { $_->{body} } $patient->requests), 'abc', 'and arrive once');
+            ok($plain->done(60) && $plain->requests == 3, 'so do those without a policy') if $is_unreachable;
         };
     }
 

@@ -60,6 +60,7 @@ subtest 'all addresses drop packets until the deadline' => sub {
     wait_for { $stopped->elapse(0.6); $waiting->last_error } 60;
 
     like($waiting->status->{lastError}{message}, qr/sender's proxy/, 'the error names the proxy');
+    is($waiting->queue->get->{json}{totals}{failedAttempts}, 0, 'it uses no attempt');
     unlike($stopped->server->error_log, qr/too busy/, 'and the log does not blame the worker');
     $stopped->finish;
 };

@@ -71,9 +71,16 @@ for my $outage (sort keys %outages) {
         my $pausing = customer(policy => { pauseAfterSeconds => 60 });
         my $plain = customer();
 
-        ok(wait_for(sub { $plain->{dead}->counts eq '3 0 0' }), 'without a policy, it uses the attempts');
-        like(reason(($plain->{dead}->receive)[0]), qr/The sender's proxy/, 'and is the reason of the dead letters');
-        ok($plain->status->{failingSince}, 'and starts a series of failures');
+        if ($is_unreachable) {
+            ok(await_failure($plain), "without a policy, failure $_") for 1, 2;
+            is($plain->{dead}->counts, '0 0 0', 'uses no attempt');
+            push @patient, $plain;
+
+        } else {
+            ok(wait_for(sub { $plain->{dead}->counts eq '3 0 0' }), 'without a policy, it uses the attempts');
+            like(reason(($plain->{dead}->receive)[0]), qr/The sender's proxy/, 'and is the reason of the dead letters');
+            ok($plain->status->{failingSince}, 'and starts a series of failures');
+        }
 
         await_failure($_) for @patient, $pausing, $expiring[0];
         like(advice($patient[0]), $is_unreachable ? qr/^Check that the proxy .* is running/
@@ -82,12 +89,15 @@ for my $outage (sort keys %outages) {
         like($cli->ok(qw/queues get/, $patient[0]->queue->name)->{out}, qr/The sender's proxy.*"queues_push_proxy"/s,
              'also in queuectl');
 
-        wait_for { $expiring[1]->queue->post('/messages/run-now', {}); $expiring[1]->{dead}->counts eq '3 0 0' } 30;
+        $is_unreachable
+            ? await_failure($expiring[1])
+            : wait_for { $expiring[1]->queue->post('/messages/run-now', {}); $expiring[1]->{dead}->counts eq '3 0 0' } 30;
         $p->advance(61);
         await_failure($pausing);
         is($pausing->status->{pausedBy}, $is_unreachable ? undef : 'pauseAfterSeconds', 'pauseAfterSeconds');
         ok(wait_for(sub { $expiring[0]->{dead}->counts eq '3 0 0' }, 30), 'with a policy, expired events are kept');
         like(reason(($expiring[0]->{dead}->receive)[0]), qr/^expired: .*The sender's proxy/, 'with the reason');
+        ok(wait_for(sub { $expiring[1]->{dead}->counts eq '3 0 0' }, 30), 'and without one');
         is(expect($_->queue->get, 200)->{totals}{expired}, 0, 'none is deleted') for @expiring;
 
         $proxy->on('*', {});
@@ -101,7 +111,7 @@ for my $outage (sort keys %outages) {
         }
 
         is(join('', map { $_->{body} } $patient[1]->requests), 'abc', 'a FIFO group keeps its order');
-        $_->delete for @patient, @expiring, $pausing, $plain;
+        $_->delete for @patient, @expiring, $pausing, $is_unreachable ? () : $plain;
     };
 }
 
@@ -163,6 +173,15 @@ subtest 'Pub/Sub' => sub {
     $proxy->on('pubsub.example.com', { respond => [], close => 1 }, {});
     $s->publish('a');
     is(($s->wait(1))[0]{json}{deliveryAttempt}, 2, 'a failed tunnel uses an attempt, also with a retry policy');
+
+    my $failures = sub { scalar(() = $pubsub->server->error_log =~ /failed after .*proxy is unreachable/g) };
+
+    wait_for { $pubsub->server->error_log =~ /returned 200/ };
+    $proxy->down;
+    $s->publish('b');
+    ok(wait_for(sub { $failures->() >= 2 }, 30), 'an unreachable proxy is tried again');
+    $proxy->up;
+    is(($s->wait(2, seconds => 30))[1]{json}{deliveryAttempt}, 1, 'and uses no attempt');
     $pubsub->finish;
 };
 
