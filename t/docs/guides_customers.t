@@ -65,7 +65,7 @@ sub is_empty {
 }
 
 is($client->get("$project/queues/$_->[0]")->{json}{totals}{sent}, $_->[1], "the guide's events for $_->[0]")
-    for ['initech-billing', 1], ['initech-shop', 2];
+    for ['initech-billing', 1], ['initech-shop', 1];
 sender("remove initech-$_") for qw/billing shop/;
 
 # Users run it by this path, which is a symbolic link.
@@ -90,11 +90,13 @@ like(sender("add $_ $closed a"), qr/^failed: .*another use/, "$_ cannot be an en
     for qw/webhook-reports acme-dead/;
 like(sender('remove webhook-reports'), qr/^failed: .*no endpoint/, 'nor be removed as one');
 
-my $sent = sender('emit invoice.paid evt-2 2');
+sender('assign globex acme');
+
+my $sent = sender('notify acme invoice.paid evt-2 2');
 my ($id) = $sent =~ /\Aacme (\S+)\nglobex \S+$/ or diag $sent;
 
-is(sender('emit invoice.paid evt-2 2'), $sent, 'so is emitting');
-like(sender('emit invoice.paid evt-3 3'), qr/\Aacme is full\nglobex [\da-f-]{36}$/,
+is(sender('notify acme invoice.paid evt-2 2'), $sent, 'so is sending an event');
+like(sender('notify acme invoice.paid evt-3 3'), qr/\Aacme is full\nglobex [\da-f-]{36}$/,
      'a full queue does not stop the others');
 
 my $subscription = wait_for {
@@ -121,7 +123,7 @@ is(($endpoint->wait(2))[1]{headers}{'webhook-id'}, 'evt-2', "with the event's id
 wait_for { is_empty('acme') };
 like(sender("resend acme $dead"), qr/^failed: .* is neither/, 'but only once');
 
-sender('emit invoice.paid evt-4 4');
+sender('notify acme invoice.paid evt-4 4');
 wait_for { is_empty('acme') };
 sender('replay acme invoice.paid evt-4 4');
 is(($endpoint->wait(4))[3]{headers}{'webhook-id'}, 'evt-4', 'a delivered event is sent again');
@@ -159,7 +161,7 @@ is(sender('test acme'), "The endpoint returned 200.\n", 'and an add reconnects t
 $client->delete("$project/queues/$_") for qw/acme acme-dead/;
 like(sender('add acme ftp://localhost/ order.paid'), qr/^failed: 400/, 'an add fails halfway');
 like(sender("add acme $closed order.paid"), qr/^whsec_/, 'and is repeated, after a deletion');
-unlike(sender('emit invoice.paid evt-5 5'), qr/acme/, 'without the former types');
+unlike(sender('notify acme invoice.paid evt-5 5'), qr/acme/, 'without the former types');
 
 # These open the circuit breaker, and fill more than one page. A listing can miss
 # the event that is being probed.
@@ -183,7 +185,7 @@ ok((wait_for { sender("resend acme $waiting") =~ /^$waiting waits for the endpoi
 $client->post("$project/queues", {
     name => 'other', redrivePolicy => { deadLetterQueueId => 'acme-dead', maxReceiveCount => 1 } });
 like(sender('remove acme'), qr/^failed: 409/, 'a removal fails halfway');
-is(sender('emit order.paid evt-6 6'), '', 'which fails no later event');
+is(sender('notify acme order.paid evt-6 6'), '', 'which fails no later event');
 $client->delete("$project/queues/other");
 is(sender('remove acme'), '', 'and it is repeated');
 
@@ -210,7 +212,7 @@ sub first_request {
 
 add_moved(kept => 'Standard Webhooks');
 spurt("$dir/run/large.json", '"' . "\xd0\xb6" x 450_000 . '"');
-sender('emit kept large - <run/large.json');
+sender('notify kept kept large - <run/large.json');
 
 my ($headers, $body) = @{ first_request('kept') }{qw/headers body/};
 my $mac = hmac_sha256("large.$headers->{'webhook-timestamp'}.$body", decode_base64($key));
@@ -223,7 +225,7 @@ my ($change) = $guide =~ /`(queuectl subscriptions update NAME .*?) FILE`/;
 
 add_moved(changed => "like GitHub's");
 $shell->run('queuectl subscriptions pause changed -p acme/shop');
-sender('emit changed waiting 1');
+sender('notify changed changed waiting 1');
 spurt("$dir/run/new.secret", 'new-secret');
 $shell->run($change =~ s/NAME/changed/r . ' run/new.secret -p acme/shop',
             'queuectl subscriptions resume changed -p acme/shop');
@@ -239,7 +241,7 @@ my ($search) = $guide =~ /`(queuectl messages search NAME .*?)`/;
 
 sender('add found http://localhost:' . $endpoint->port . '/found found');
 $client->patch("$project/queues/found", { finishedRetentionSeconds => 3600, finishedBodies => \1 });
-sender("emit found $_ '\"data-$_\"'") for qw/a b/;
+sender("notify found found $_ '\"data-$_\"'") for qw/a b/;
 wait_for { $client->get("$project/queues/found")->{json}{totals}{acknowledged} == 2 };
 
 my ($found) = $shell->run($search =~ s/NAME/found/r =~ s/ID/b/r . ' --json -p acme/shop');

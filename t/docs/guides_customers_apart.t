@@ -136,8 +136,9 @@ story 'two customers with three endpoints' => sub {
     is(reached(sender('notify initech invoice.paid evt-1 "initech"')), 'initech-billing initech-shop',
        'a killed notify is repeated, with an id that another customer has used');
 
-    killed('emit price.changed evt-2 "public"');
-    is(reached(sender('emit price.changed evt-2 "public"')), "@names", 'and so is a killed emit');
+    is(reached(join '', map { sender(qq(notify $_ price.changed evt-2 "public")) } qw/globex initech/), "@names",
+       'a public event is sent to each customer');
+    like(sender('emit price.changed evt-2 "private"'), qr/^failed: /, 'no command reaches all customers');
 
     is(sender('notify globex order.shipped evt-3 1'), '', 'no endpoint of that type');
     is(sender("notify $_ invoice.paid evt-3 1"), "The customer $_ has no endpoint.\n", "$_ is no customer")
@@ -183,8 +184,7 @@ story 'bad input' => sub {
 
     my $add = ['add', 'hooli', url('hooli'), 'paid'];
 
-    for (['emit paid a 1', 'emit reaches every customer', CUSTOMER => 'globex'],
-         ['notify globex paid a 1', 'CUSTOMER differs', CUSTOMER => 'hooli'],
+    for (['notify globex paid a 1', 'CUSTOMER differs', CUSTOMER => 'hooli'],
          ['assign globex hooli', 'CUSTOMER differs', CUSTOMER => 'globex'],
          [$add, 'CUSTOMER is empty', CUSTOMER => ''],
          [$add, 'SETTINGS has another', SETTINGS => "$dir/queue.json"],
@@ -228,37 +228,38 @@ story 'patterns' => sub {
     my %types = (all => ['*'], users => ['user.*', '*.created', 'user.created'], ends => ['ab*ba'],
                  parts => ['*x*y*y'], glob => ['[u]ser.?*'], slow => ['*a' x 40 . '*b*']);
 
-    sender(['add', $_, url($_), @{ $types{$_} }]) for keys %types;
+    sender(['add', $_, url($_), @{ $types{$_} }], CUSTOMER => 'globex') for keys %types;
 
     for (['user.created', 'all users'], ['user.', 'all users'], ['userXa', 'all'], ['a.user.b', 'all'],
          ['abba', 'all ends'], ['aba', 'all'], ['abbac', 'all'], ['xyy', 'all parts'], ['xy', 'all'],
          ['yxy', 'all'], ['[u]ser.?1', 'all glob'], ['a' x 200, 'all'])
     {
-        is(reached(sender("emit $_->[0] evt 1")), $_->[1], substr $_->[0], 0, 20);
+        is(reached(sender("notify globex $_->[0] evt 1")), $_->[1], substr $_->[0], 0, 20);
     }
 
+    sender('assign users users');
     is(reached(sender('notify users user.deleted evt 1')), 'users', 'notify has only its own matches');
     $client->delete(api('/queues/all'));
-    sender(['add', 'all', url('all'), 'new.*']);
-    is(reached(sender('emit old evt 1')) . '|' . reached(sender('emit new.a evt 1')), '|all',
+    sender(['add', 'all', url('all'), 'new.*'], CUSTOMER => 'globex');
+    is(reached(sender('notify globex old evt 1')) . '|' . reached(sender('notify globex new.a evt 1')), '|all',
        'the patterns of a deleted queue are dropped');
 };
 
 story 'types and assign' => sub {
     my $secret = sender(['add', 'eu', url('eu'), 'a', 'b.*'], CUSTOMER => 'initech');
     my $resume = pause('eu');
-    my $gets = sub { join ' ', grep { sender("emit $_ evt-$runs 1") } qw/a b.1 c d.1/ };
+    my $gets = sub { join ' ', grep { sender("notify $_[0] $_ evt-$runs 1") } qw/a b.1 c d.1/ };
 
     sender(['add', 'eu', url('eu'), 'c']);
-    is($gets->(), 'a b.1 c', 'add is additive');
+    is($gets->('initech'), 'a b.1 c', 'add is additive');
     is(sender('types eu c d.*'), '', 'types succeeds');
-    is($gets->(), 'c d.1', 'and replaces');
+    is($gets->('initech'), 'c d.1', 'and replaces');
     is(reached(sender('notify initech c evt-1 1')), 'eu', 'the customer stays');
     is(sender('assign eu globex'), '', 'assign succeeds');
     is(reached(sender('notify globex c evt-2 1')), 'eu', 'the new customer reaches it');
     like(sender('notify initech c evt-3 1'), qr/has no endpoint/, 'and not the former one');
     sender('types eu');
-    is($gets->(), '', 'no types');
+    is($gets->('globex'), '', 'no types');
     is(sender('failures eu') =~ tr/\n//, 7, 'the backlog stays');
     $resume->();
     ok(is_signed((requests('eu'))[0], $secret), 'and the secret');
@@ -269,7 +270,7 @@ story 'a name goes to another customer' => sub {
     my $add = sub { sender(['add', 'hooli', url('old'), '*', 'paid'], CUSTOMER => 'globex') };
     my $is_forgotten = sub {
         like(sender('notify globex paid evt-1 1'), qr/\AThe customer globex has no/, 'no former customer');
-        is(sender('emit other evt-2 1'), '', 'no former pattern');
+        unlike(sender('notify hooli other evt-2 1'), qr/^hooli /m, 'no former pattern');
     };
 
     $add->();
@@ -347,7 +348,7 @@ sub stored_table {
 story 'a table of 0.8.0' => sub {
     my $secret = stored_table('0.8.0', globex => ['paid'], shop => ['paid'], hooli => ['*', 'user.*'])->{globex};
 
-    # The request with which it emitted an event
+    # The request with which it sent an event
 
     my $request = '{"body": "{\"id\": \"evt-1\", \"type\": \"paid\", \"data\": {\"a\": \"é\"}}",'
                   . ' "attributes": {"eventId": "evt-1", "type": "paid"}}';
@@ -357,9 +358,10 @@ story 'a table of 0.8.0' => sub {
         "$_ $response->{json}{messages}[0]{messageId}\n";
     } qw/globex shop/;
 
-    is(sender('emit paid evt-1 {"a":"é"}'), $sent, 'a repeated emit has the same endpoints and messages');
-    is(sender('emit user.created evt-2 1'), '', 'a stored * is no pattern');
-    is(reached(sender('emit user.* evt-2 1')), 'hooli', 'but a type');
+    is(join('', map { sender(qq(notify $_ paid evt-1 {"a":"é"})) } qw/globex shop/), $sent,
+       'a repeated event has the same messages');
+    is(sender('notify hooli user.created evt-2 1'), '', 'a stored * is no pattern');
+    is(reached(sender('notify hooli user.* evt-2 1')), 'hooli', 'but a type');
     is(reached(sender('notify globex paid evt-3 1')), 'globex', 'a name is the customer');
     sender('assign shop globex');
     is(reached(sender('notify globex paid evt-4 1')), 'globex shop', 'until it is assigned');

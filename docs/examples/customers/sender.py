@@ -9,7 +9,6 @@ assign NAME CUSTOMER       Set its customer
 remove NAME                Remove it, its undelivered events and its attempts
 notify CUSTOMER TYPE ID JSON
                            Send an event to that customer's endpoints
-emit TYPE ID JSON          Send a public event to EVERY customer's endpoints
 failures NAME              List an endpoint's undelivered events
 resend NAME MESSAGE_ID     Retry one of them
 replay NAME TYPE ID JSON   Send a delivered event again
@@ -336,11 +335,15 @@ def endpoints_of(customer: str) -> set[str]:
         " WHERE coalesce(customer, name) = ?", [customer])}
 
 
-def send_to(names: set[str], event_type: str, event_id: str,
-            data: object) -> None:
+def notify(customer: str, event_type: str, event_id: str, text: str) -> None:
     """One endpoint's error must not keep the event from the others."""
+    check_argument(customer)
+    data = read_data(text)
+    own = endpoints_of(customer)
+    if not own:
+        print(f"The customer {customer} has no endpoint.", file=sys.stderr)
     failed = False
-    for name in sorted(names):
+    for name in sorted(own & endpoints_for(event_type)):
         try:
             message_id = send(name, event_type, event_id, data, key=event_id)
             print(name, message_id or "is full")  # if full, record it as missed
@@ -349,23 +352,6 @@ def send_to(names: set[str], event_type: str, event_id: str,
             failed = True
     if failed:
         sys.exit("Repeat the command: stored events are not duplicated.")
-
-
-def notify(customer: str, event_type: str, event_id: str, text: str) -> None:
-    check_argument(customer)
-    data = read_data(text)
-    own = endpoints_of(customer)
-    if not own:
-        print(f"The customer {customer} has no endpoint.", file=sys.stderr)
-    send_to(own & endpoints_for(event_type), event_type, event_id, data)
-
-
-def emit(event_type: str, event_id: str, text: str) -> None:
-    """Only for events that every customer may read."""
-    if "CUSTOMER" in os.environ:
-        sys.exit("emit reaches every customer. Use notify, or unset CUSTOMER.")
-    data = read_data(text)
-    send_to(endpoints_for(event_type), event_type, event_id, data)
 
 
 def replay(name: str, event_type: str, event_id: str, text: str) -> None:
@@ -457,7 +443,7 @@ def test(name: str, seconds: str = "35") -> None:
 if __name__ == "__main__":
     commands: dict[str, Any] = {
         "add": add, "types": set_types, "assign": assign, "remove": remove,
-        "notify": notify, "emit": emit, "failures": failures,
+        "notify": notify, "failures": failures,
         "resend": resend, "replay": replay, "attempts": attempts, "test": test}
     try:
         command, arguments = commands[sys.argv[1]], sys.argv[2:]
@@ -469,7 +455,7 @@ if __name__ == "__main__":
     if os.environ.get("SETTINGS") and command is not add:
         print("SETTINGS was not applied. Only add uses it.", file=sys.stderr)
     database = open_database()
-    if command not in (add, notify, emit):
+    if command not in (add, notify):
         if not is_endpoint(arguments[0]):
             sys.exit(f"There is no endpoint {arguments[0]}.")
         if command is not remove:  # which a customer must be able to repeat
