@@ -23,20 +23,19 @@ queues_queue acme/shop/orders fifo content_deduplication=on push=app;
 queues_queue acme/shop/tiny max_message_size=1k;
 END
     server => app_target($app) . <<"END");
-queues_auth off;
 client_max_body_size 2m;
 location = /in { queues_enqueue acme/shop/inbox header=Webhook-Signature
-                     header=User-Agent header=Cookie attribute=X-Role:admin; }
-location = /orders { queues_enqueue acme/shop/orders group_id=all; }
-location = /tiny { queues_enqueue acme/shop/tiny; }
+                     header=User-Agent header=Cookie attribute=X-Role:admin; queues_auth off; }
+location = /orders { queues_enqueue acme/shop/orders group_id=all; queues_auth off; }
+location = /tiny { queues_enqueue acme/shop/tiny; queues_auth off; }
 location = /mirrored { mirror /in; $origin; }
 location = /bodiless { mirror /in; mirror_request_body off; $origin; }
 location = /overflow { mirror /tiny; $origin; }
 location = /fallback { proxy_pass http://unix:%%DIR%%/absent.sock;
                        error_page 502 = \@later; }
-location \@later { queues_enqueue acme/shop/inbox; }
-location = /sqs { queues_sqs_api acme/shop; }
-location /v1/projects/ { queues_pubsub_api acme; }
+location \@later { queues_enqueue acme/shop/inbox; queues_auth off; }
+location = /sqs { queues_sqs_api acme/shop; queues_auth off; }
+location /v1/projects/ { queues_pubsub_api acme; queues_auth off; }
 END
 my $client = $server->client;
 

@@ -21,9 +21,8 @@ queues_queue acme/shop/failed;
 queues_queue acme/shop/unwrap push=unwrap dead_letter=failed max_receives=1;
 queues_queue acme/shop/batch push=batch dead_letter=failed max_receives=1;
 END
-queues_auth off;
-location = /unwrap { queues_enqueue acme/shop/unwrap request header=Cookie; }
-location = /batch { queues_enqueue acme/shop/batch request header=Cookie; }
+location = /unwrap { queues_enqueue acme/shop/unwrap request header=Cookie; queues_auth off; }
+location = /batch { queues_enqueue acme/shop/batch request header=Cookie; queues_auth off; }
 location = /_unwrap { internal; queues_push_target unwrap * unwrap; $origin }
 location = /_batch { internal; queues_push_target batch *; $origin }
 END

@@ -14,7 +14,7 @@ use NgxQueues::Wait;
 
 my $p = NgxQueues::Push->new(clock => 1,
     http => 'limit_req_zone $uri zone=once:1m rate=1r/m;',
-    server => 'location = /limited { queues_push_target limited *;'
+    server => 'location = /limited { internal; queues_push_target limited *;'
               . ' limit_req zone=once; limit_req_log_level info; empty_gif; }');
 my %policy = (delaysSeconds => [86400], pauseAfterSeconds => 60);
 

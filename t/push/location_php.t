@@ -82,7 +82,7 @@ location /hooks {
     queues_auth off;
     queues_enqueue o/p/inbox request;
 }
-location = /_inbox { queues_push_target inbox * unwrap; rewrite ^ /index.php last; }
+location = /_inbox { internal; queues_push_target inbox * unwrap; rewrite ^ /index.php last; }
 location = /index.php {
     include /etc/nginx/fastcgi_params;
     fastcgi_param SCRIPT_FILENAME $dir/server.php;

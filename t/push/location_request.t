@@ -39,7 +39,7 @@ my $site = NgxQueues::Push->new(
     server => targets(%redirects, custom => $report) . <<"END");
 location = /small { client_max_body_size 1k; $pass }
 location = /in { queues_auth off; queues_enqueue acme/shop/inbox $keep; }
-location = /inbox { queues_push_target inbox * unwrap; $report }
+location = /inbox { internal; queues_push_target inbox * unwrap; $report }
 END
 my $client = $site->client;
 

@@ -15,6 +15,7 @@ use NgxQueues::Wait;
 
 my $p = NgxQueues::Push->new(server => <<'END');
 location = /app {
+    internal;
     queues_push_target app *;
     return 400 "$content_type|$http_user_agent";
 }

@@ -15,6 +15,7 @@ my $port = $plain->port;
 my $site = NgxQueues::Push->new(push => 'queues_push_allow_localhost on;',
                                 server => <<"END");
 location = /jobs {
+    internal;
     queues_push_target jobs *;
     proxy_pass http://127.0.0.1:$port;
 }

@@ -13,7 +13,7 @@ use NgxQueues::Push;
 use NgxQueues::Wait;
 
 my $p = NgxQueues::Push->new(
-    server => 'location = /app { queues_push_target app *; return 204; }');
+    server => 'location = /app { internal; queues_push_target app *; return 204; }');
 my $client = $p->client;
 my %both = (retryPolicy => { delaysSeconds => [5, 300], pauseOn => [410, 404],
                              pauseAfterSeconds => 60, acknowledgeOn => [302] },

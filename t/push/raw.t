@@ -24,7 +24,7 @@ my $p = NgxQueues::Push->new(
     locations => $sqs{locations} . targets(
         app => "$log proxy_pass http://127.0.0.1:" . $app->port . ';') . <<"END");
 location \@urls { queues_push_url_log; $log }
-location = /unwrapped { queues_push_target unwrapped * unwrap; $log return 204; }
+location = /unwrapped { internal; queues_push_target unwrapped * unwrap; $log return 204; }
 location = /url { queues_enqueue o/p/url request attribute=traceparent:\$http_x_trace; $log }
 location = /location { queues_enqueue o/p/location request group_id=g; }
 END
@@ -208,7 +208,7 @@ $s = $subscriptions{location};
 $p->server->configure(
     http => $p->directives . 'queues_queue o/p/location fifo push=app;',
     locations => 'location / { queues_api; }'
-                 . 'location = /app { queues_push_target app * unwrap; return 204; }');
+                 . 'location = /app { internal; queues_push_target app * unwrap; return 204; }');
 $p->server->reload;
 
 my $declined = qr/cannot deliver subscription .*"unwrap" cannot have the format "raw"/;
