@@ -25,7 +25,7 @@ sub settings {
     return { map { exists $is->{$_} ? ($_ => $is->{$_}) : () } keys %both };
 }
 
-my $s = $p->subscribe(%both);
+my $s = $p->subscribe(%both, queue => { retentionSeconds => 345_600 });
 
 is_deeply(settings($s->{is}), \%both, 'created');
 is_deeply(settings($s->update(batchSize => 2)), \%both, 'kept by other updates');

@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Dns::System 'system_dns';
+use NgxQueues::Process 'slurp';
 use NgxQueues::Proxy;
 use NgxQueues::Push;
 use NgxQueues::StoppedPush;
@@ -56,7 +57,10 @@ subtest 'all addresses drop packets until the deadline' => sub {
     my $waiting = $stopped->subscribe(timeoutSeconds => 1);
 
     $waiting->send('x');
-    wait_for { $waiting->counts eq '0 1 0' };
+
+    # Time that passes before nginx's SYN to port 3128 would be the worker's delay.
+
+    wait_for { slurp('/proc/net/tcp') =~ /:0C38 02 / };
     wait_for { $stopped->elapse(0.6); $waiting->last_error } 60;
 
     like($waiting->status->{lastError}{message}, qr/sender's proxy/, 'the error names the proxy');
