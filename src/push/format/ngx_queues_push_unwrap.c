@@ -367,7 +367,8 @@ ngx_queues_push_unwrap_default_type(ngx_queues_push_delivery_t *d)
         return NGX_ERROR;
     }
 
-    if (ngx_queues_base_json_parse_deep(&d->body, objects, depth, &value, &error)
+    if (ngx_queues_base_json_parse_deep(&d->body, objects, depth, &value,
+                                        &error)
         == NGX_OK
         && (value.type == NGX_QUEUES_BASE_JSON_OBJECT
             || value.type == NGX_QUEUES_BASE_JSON_ARRAY))

@@ -271,7 +271,7 @@ ngx_queues_push_upstream_complete(ngx_queues_push_attempt_t *a,
 }
 
 
-/* Drops what follows an early 2xx.  An endless stream would stall the worker. */
+/* Drops what follows an early 2xx.  An endless stream must not stall nginx. */
 
 static ngx_int_t
 ngx_queues_push_upstream_discard(ngx_queues_push_attempt_t *a,
