@@ -178,7 +178,10 @@ for my $name (sort keys %PROXIES) {
             my $end = $OUTAGES{$outage}->($name, \$pid);
             my ($patient) = customer($p, $endpoint{'hooks.example.com'}, retryPolicy => { delaysSeconds => [3600] });
             my ($plain, $dead) = customer($p, $endpoint{'hooks.example.com'});
-            my $is_unreachable = $outage eq 'killed';
+
+            # The idle clients also fill Squid's short listen queue.
+
+            my $is_unreachable = $outage eq 'killed' || "$name $outage" eq 'Squid full';
 
             ok(wait_for(sub { $dead->counts eq '3 0 0' }, 60), 'without a retry policy, the events are dead letters')
                 if !$is_unreachable;
