@@ -28,7 +28,7 @@
 --     y           sorted set: "gid:seq:name" → the end of its delay, for counts
 --                 and peek
 --     root:i:Q:W  hash: deduplication key → "id seq generation time".  W is a
---                 window of 5 minutes.
+--                 window of 5 minutes.  fifo/slots.lua adds other records.
 --     root:c:Q:D  hash: group → its last sequence number.  D is the day.
 --
 -- At most two keys i and two keys c exist, and they survive a purge.  An empty

@@ -2,10 +2,11 @@
 
 local FifoSend = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Project = require('lib.project')
+local Project, Report = require('lib.project'), require('lib.report')
 local Key, Keys = require('queue.key'), require('queue.keys')
 local Folders, Packed = require('backlog.folders'), require('backlog.packed')
 local Limits, Waiters = require('queue.limits'), require('queue.waiters')
+local FifoSlots = require('fifo.slots')
 local append_pair, call_with = Lib.append_pair, Lib.call_with
 local new_list, call, byte = Lib.new_list, redis.call, string.byte
 local match = string.match
@@ -16,8 +17,13 @@ local concat, floor, max, min = table.concat, math.floor, math.max, math.min
 -- up in two of them, and the ones before are dropped whole.
 
 
+-- A send needs up to six numbers of windows and days as text, and they rarely change.
+local number_texts, remember_text = Lib.bounded_cache(100)
+
+
 local function window_key(p, letter, number)
-    return p.root .. ':' .. letter .. ':' .. p.q .. ':' .. Lib.text(number)
+    return p.root .. ':' .. letter .. ':' .. p.q .. ':'
+           .. (number_texts[number] or remember_text(number, Lib.text(number)))
 end
 
 
@@ -142,7 +148,8 @@ end
 
 -- Returns the messages that are not duplicates, and a table from each
 -- deduplication key to the record of its first send (true: in this call).
-local function deduplicate(queue, state, messages)
+-- Returns nothing if a slot has a conflict.
+local function deduplicate(queue, state, messages, with_slots)
     local keys, fresh = new_list(#messages), new_list(#messages)
     local first_send = {}
 
@@ -165,10 +172,20 @@ local function deduplicate(queue, state, messages)
         add_aliases(state, messages, keys)
     end
 
+    if with_slots then
+        FifoSlots.add_keys(with_slots, keys)
+    end
+
     local current = call('HMGET', window_key(queue, 'i', state.window),
                          unpack(keys))
     local previous = call('HMGET', window_key(queue, 'i', state.window - 1),
                           unpack(keys))
+
+    if with_slots
+        and FifoSlots.has_conflict(queue, with_slots, keys, current, previous, first_send)
+    then
+        return
+    end
 
     for index = 1, #messages do
         local key, message = keys[index], messages[index]
@@ -260,7 +277,6 @@ end
 local function number_messages(queue, state, messages, groups, first_send)
     local values, records = new_list(2 * #messages), new_list(2 * #messages)
     local delays = {}
-    local stamp = ' ' .. queue.gen .. ' ' .. state.now_text
 
     for index = 1, #messages do
         local message = messages[index]
@@ -295,8 +311,8 @@ local function number_messages(queue, state, messages, groups, first_send)
                             .. message.attributes
 
         if message.key then
-            local record = id .. ' ' .. sequence .. (message.arrived
-                and ' ' .. queue.gen .. ' ' .. Lib.text(message.arrived) or stamp)
+            local record = id .. ' ' .. sequence .. ' ' .. queue.gen .. ' '
+                           .. (message.arrived and Lib.text(message.arrived) or state.now_text)
 
             first_send[message.key] = record
             records[2 * index - 1] = message.key
@@ -374,12 +390,16 @@ local function index_new_groups(queue, state, groups, new_names)
 end
 
 
-local function store(queue, state, messages, first_send, is_checked)
+local function store(queue, state, messages, first_send, is_checked, with_slots)
     local groups, names, new_names = read_groups(queue, state, messages)
     local values, delays, records = number_messages(queue, state, messages,
                                                     groups, first_send)
     local is_new_window = records[1] and state.window ~= state.stored_window
     local is_new_day = state.day ~= state.stored_day
+
+    if with_slots then
+        FifoSlots.record(queue, with_slots, records, state.now_text)
+    end
 
     if not is_checked then              -- keys of a wrong type fail here
         if delays[1] or is_new_window or is_new_day then
@@ -430,9 +450,15 @@ end
 -- messages.checked: the caller has called FifoSend.can_append_late().
 -- admit(queue, state, fresh), if given, can return an error for those
 -- that are not duplicates.  Then none is stored, and that is the second result.
-function FifoSend.append(queue, messages, admit)
+-- with_slots, if given, lists the messages' sends that have a slot.  A conflict in
+-- one of them is such an error too: see fifo/slots.lua.
+function FifoSend.append(queue, messages, admit, with_slots)
     local state, words = read_state(queue), new_list(#messages)
-    local fresh, first_send = deduplicate(queue, state, messages)
+    local fresh, first_send = deduplicate(queue, state, messages, with_slots)
+
+    if not fresh then
+        return nil, Report.err('CONFLICT', 'another send had this key')
+    end
 
     if fresh[1] then
         local problem = admit and admit(queue, state, fresh)
@@ -441,7 +467,7 @@ function FifoSend.append(queue, messages, admit)
             return nil, problem
         end
 
-        store(queue, state, fresh, first_send, messages.checked)
+        store(queue, state, fresh, first_send, messages.checked, with_slots)
 
         -- A subscription has no packed messages.
         for index = 1, queue.sub and 0 or #fresh do

@@ -99,7 +99,7 @@ function FifoRequests.run(queue, send)
                   and resend_request(send)
                   or send.reserve and admit_with_reserve or Admission.check_fifo
 
-    return FifoSend.append(queue, send.messages, admit)
+    return FifoSend.append(queue, send.messages, admit, send.slot and { send })
 end
 
 
@@ -113,7 +113,7 @@ end
 -- has served.  The others, which are all if they do not fit together, are for run().
 function FifoRequests.run_together(queue, sends)
     local ready, messages = new_list(#sends), new_list(#sends)
-    local admit = Admission.check_fifo
+    local admit, with_slots = Admission.check_fifo, nil
 
     for number = 1, #sends do
         local send = sends[number]
@@ -131,10 +131,15 @@ function FifoRequests.run_together(queue, sends)
             if send.messages.has_aliases then
                 messages.has_aliases = true
             end
+
+            if send.slot then
+                with_slots = with_slots or new_list(#sends)
+                with_slots[#with_slots + 1] = send
+            end
         end
     end
 
-    local words, last = ready[1] and FifoSend.append(queue, messages, admit), 0
+    local words, last = ready[1] and FifoSend.append(queue, messages, admit, with_slots), 0
 
     for index = 1, words and #ready or 0 do
         local send = ready[index]

@@ -49,7 +49,26 @@ run_scenarios('upgrade', $release, sub {
 
 $release->start;
 run_scenarios('old-to-new', $release, sub { $current });
-run_scenarios('new-to-old', $current, sub { $release });
+
+{
+    local $site->{rollback_version} = release_version();
+
+    run_scenarios('new-to-old', $current, sub { $release });
+}
+
+for ([standard => ''], [standard => '?delaySeconds=0'], [standard => '?delaySeconds=600'], [fifo => '']) {
+    my ($kind, $query) = @$_;
+    my $queue = NgxQueues::Queue->new($release, kind => $kind);
+    my @messages = $kind eq 'fifo' ? ({ groupId => 'g' }) x 2 : ({}, { delaySeconds => 5 }, { deliverAt => '2020-01-01T00:00:00Z' });
+    my ($first, $retry) = map {
+        $_->client->post($queue->path("/messages$query"), { messages => [map { { body => 'a', %$_ } } @messages] },
+                         headers => { 'Idempotency-Key' => 'key' })->{json}{messages};
+    } $release, $current;
+
+    is_deeply([map { $_->{duplicate} && $_->{messageId} } @$retry], [map { $_->{messageId} } @$first],
+              "the retry of a batch to the release is a duplicate: $kind$query");
+    is(scalar @$retry, scalar @messages, 'as a whole');
+}
 
 for my $nodes ([$release, $current], [$current, $release]) {
     my $queue = queue();

@@ -83,6 +83,17 @@ subtest 'data and options' => sub {
     is($keyed->counts, '0 0 1', 'a job key and a delay');
 };
 
+subtest 'a row that was stored and then edited is not stored again' => sub {
+    my $queue = queue('edited');
+    my $id = '01890000-0000-7000-8000-000000000001';
+
+    $server->client(key => $send_key)->post($queue->path('/messages'), { body => 'first' },
+                                            headers => { 'Idempotency-Key' => $id });
+    $outbox->insert('edited', id => $id);
+    $outbox->drain;
+    is(join(' ', map { $_->{body} } $queue->drain), 'first', 'and leaves the table');
+};
+
 subtest 'a row that no queue could accept fails its transaction' => sub {
     for ((map { [queue => $_] } '', '..', 'a/purge?', "a\n", 'a' x 81), [name => ''],
          [data => '1' x 1_048_577], [options => '[]'], [options => '{"body": "x"}'])

@@ -108,6 +108,22 @@ subtest 'a job' => sub {
     }
 };
 
+subtest 'concurrent FIFO sends with an Idempotency-Key share their commands' => sub {
+    my $queue = create('idempotent', kind => 'fifo');
+    my $send = sub {
+        my @requests = map {
+            [NgxQueues::Manifest::send_arguments(send_fifo => "q$queue", 0, { slot => sprintf 'r%013d digest', $_ },
+                                                 'group', 'k' . 'f' x 64 . $_, 'x', '')];
+        } @_;
+
+        return commands(sub { f('send_fifo_many', join('', map { chr @$_ } @requests), map { @$_ } @requests) });
+    };
+
+    $send->($_) for 1, 2;       # a queue's first sends do more
+    runs_at_most($send->(3), $send->(4 .. 13), 'ten sends');
+    is(counts($queue), '13 0 0', 'all are stored');
+};
+
 subtest 'the status of 1,000 healthy queues, in calls of 50' => sub {
     my @queues = map { create("healthy$_") } 1 .. 1000;
 

@@ -117,11 +117,12 @@ scenario deliverAt => sub {
     is(join(' ', map { send_key($queue, 'k', qq({"body":"x","deliverAt":"$soon"})) } 1, 2),
        '2 =2', 'with an Idempotency-Key');
     is(join(' ', map { describe($queue->post("/messages?delaySeconds=$_", { body => 'x' },
-                                             headers => { 'Idempotency-Key' => 'k' })) }
-                 600, 3600, 600), '3 4 =3', 'a key that is reused with another delay');
+                                             headers => { 'Idempotency-Key' => 'l' })) }
+                 600, 3600, 600), '3 409 =3', 'a key that is reused with another delay');
+    is(send_key($queue, 'k', qq({"body":"x","deliverAt":"$late"})), 409, 'or another due time');
     update($queue, contentBasedDeduplication => \1);
-    is(join(' ', map { $send->(deliverAt => $soon) } 1, 2), '5 =5', 'by content');
-    is($queue->counts, '0 0 5', 'each is scheduled once');
+    is(join(' ', map { $send->(deliverAt => $soon) } 1, 2), '4 =4', 'by content');
+    is($queue->counts, '0 0 4', 'each is scheduled once');
 };
 
 scenario 'Idempotency-Slot' => sub {
@@ -270,9 +271,9 @@ for my $kind (qw/standard fifo/) {
         my $one = qq({"body":"x"$group});
         my $two = qq({"messages":[$one,$one]});
 
-        is(join(' ', map { send_key($queue, 'k', $_) } $one, $one, $two, $two),
+        is(join(' ', map { send_key($queue, @$_) } ([k => $one]) x 2, ([b => $two]) x 2),
            '1 =1 2 3 =2 =3', 'a repeated request');
-        is(send_key($queue, 'k', "$one "), '4', 'another body');
+        is(join(' ', map { send_key($queue, $_, "$one ") } qw/k c/), '409 4', 'another body needs its own key');
         is(join(' ', map { send_key($queue, 'k' x 300, $one) } 1, 2), '5 =5', 'another key');
         is($queue->counts, '5 0 0', 'stored once');
 

@@ -150,7 +150,7 @@ subtest 'a replacement needs the permission to delete' => sub {
 subtest 'with deduplication' => sub {
     my $queue = queue(deduplicationWindowSeconds => 300, contentBasedDeduplication => \1);
     my $once = sub {
-        @{ $queue->post('/messages', $_[0], headers => { 'Idempotency-Key' => 'i' })->{json}{messages} };
+        @{ $queue->post('/messages', $_[0], headers => { 'Idempotency-Key' => $_[0]{body} })->{json}{messages} };
     };
 
     is(marks(sent($queue, job('a'), job('a'), { body => 'a' }, { body => 'a' })),

@@ -1,4 +1,4 @@
-# The header Idempotency-Slot and the query parameter maxMessages of a send.
+# The headers and query parameters of a send.
 
 use strict;
 use warnings;
@@ -86,3 +86,15 @@ main::batch(1, '')
 ['1 to 100 message objects', main::stored(10)]
 --- error_log
 query parameter "maxMessages" was not applied as given
+
+=== an Idempotency-Key with another request
+--- more_headers
+Authorization: Bearer qk_test-all-0123456789abcdefghijklmn
+Idempotency-Key: changed
+--- request eval
+[map { main::batch(@$_) } [1, ''], [2, ''], [1, '?delaySeconds=5'], [1, '?maxMessages=20']]
+--- error_code eval
+[201, 409, 409, 201]
+--- response_body_like eval
+[main::stored(1), ('"idempotency_conflict".*An earlier send with this Idempotency-Key was stored(?!.*new key)') x 2,
+ '"duplicate":true']

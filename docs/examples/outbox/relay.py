@@ -167,7 +167,9 @@ class Relay:
             if self.is_stopping or time.monotonic() > deadline:
                 break
             status, text = self.broker.send(row_id, queue, body)
-            if status == 201:  # a maintenance page can have 200
+            # A maintenance page can have 200. A conflict means that the row
+            # was stored, and then edited.
+            if status == 201 or '"idempotency_conflict"' in text:
                 database.execute(DELETE, [row_id])
                 continue
             if text != last_error:

@@ -88,6 +88,10 @@ sub route_to {
     return $self->SUPER::route_to($node);
 }
 
+# The version that checks the data, if that is older than the one that stored it.
+
+sub rollback_version { my ($self) = @_; return $self->{rollback_version} }
+
 sub view { my ($self, @paths) = @_; @{ $self->{views} }{@paths} = (); return }
 
 sub as_data {

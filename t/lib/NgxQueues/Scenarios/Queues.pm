@@ -244,10 +244,40 @@ scenario 'deduplication', since => '0.3.0', store => sub {
     my ($note) = @_;
     my ($windowed, $plain) = @$note{qw/windowed plain/};
 
-    is_deeply([map { $_->{duplicate} && $_->{messageId} } send_duplicates($windowed, $plain)], $note->{ids},
+    # 0.11.0 does not look up the records that later releases keep of idempotency keys.
+    my $misses_key = (site->rollback_version // '') eq '0.11.0';
+
+    is_deeply([map { $_->{duplicate} && $_->{messageId} } send_duplicates($windowed, $plain)],
+              [@{ $note->{ids} }[0, 1], $misses_key ? undef : $note->{ids}[2]],
               'an id, a body and an idempotency key are duplicates');
     $windowed->send('new');
-    is(bodies($windowed->drain, $plain->drain), 'new a', 'none is stored again');
+    is(bodies($windowed->drain, $plain->drain), $misses_key ? 'new a a' : 'new a', 'none is stored again');
+};
+
+# Returns the ids of a batch, with "=" after a duplicate's, or the status of an error.
+
+sub send_with_key {
+    my ($queue, @bodies) = @_;
+    my $response = $queue->post('/messages', { messages => [map { { body => $_, groupId => 'g' } } @bodies] },
+                                headers => { 'Idempotency-Key' => 'key' });
+
+    return $response->{status} if $response->{status} != 201;
+
+    return join ' ', map { $_->{messageId} . ($_->{duplicate} ? '=' : '') } @{ $response->{json}{messages} };
+}
+
+scenario 'idempotency-conflicts', since => '0.12.0', store => sub {
+    my @queues = (queue(fairGroups => \1), queue(kind => 'fifo'));
+
+    return { queues => \@queues, ids => [map { send_with_key($_, qw/a b/) } @queues] };
+}, check => sub {
+    my ($note) = @_;
+
+    while (my ($index, $queue) = each @{ $note->{queues} }) {
+        is(send_with_key($queue, qw/a c/), 409, 'a changed retry is rejected');
+        is(send_with_key($queue, qw/a b/), $note->{ids}[$index] =~ s/(\S+)/$1=/gr, 'an equal one is a duplicate');
+        is($queue->counts, '2 0 0', 'neither is stored');
+    }
 };
 
 sub send_in_slot {
