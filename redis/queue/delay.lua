@@ -7,7 +7,6 @@
 --
 --   (empty)   the queue's delay
 --   90        seconds
---   ?90       seconds from a query string, ignored if the retention is too short
 --   @TIME     a due time, in ms since 1970
 --
 -- A message's lead is the number of seconds from its send to its due time.
@@ -28,7 +27,6 @@ local call, format, match = redis.call, string.format, string.match
 local sub = string.sub
 local ceil, floor, max, min = math.ceil, math.floor, math.max, math.min
 
-local DUE_TIME = '@'
 local MARGIN = 60           -- seconds that remain for delivery
 local ADVISED_MARGIN = 345600   -- seconds
 local MAX_RETENTION = 34560000  -- seconds
@@ -93,24 +91,11 @@ local function check_lead(queue, delay)
 end
 
 
--- Returns the delay to apply for a "?" or "@" argument: seconds, or the argument
--- itself if it is a due time in the future.
-local function resolve(queue, argument)
-    local text = match(argument, '^[?@](%d+)$') or error(Report.wrong('a send'))
-    local value = tonumber(text)
+-- Returns a due time's argument if that is in the future, or else 0.
+local function resolve_due_time(argument)
+    local text = match(argument, '^@(%d+)$') or error(Report.wrong('a send'))
 
-    if sub(argument, 1, 1) == DUE_TIME then
-        return value > Context.now() and argument or 0
-    end
-
-    if (value + (value > SHORT_DELAY and MARGIN or 1)) * 1000 <= queue.ret then
-        return value
-    end
-
-    Report.notice(queue, 'ignores "delaySeconds" in a query string',
-                  text .. ' seconds is too long for its retention')
-
-    return tonumber(queue.delay)
+    return tonumber(text) > Context.now() and argument or 0
 end
 
 
@@ -123,7 +108,7 @@ function Delay.resolve_all(queue, messages)
     for index = 1, #messages do
         local message = messages[index]
         local argument = message.delay ~= '' and message.delay or queue.delay
-        local delay = tonumber(argument) or resolve(queue, argument)
+        local delay = tonumber(argument) or resolve_due_time(argument)
 
         if type(delay) ~= 'number' or delay > SHORT_DELAY then
             latest = latest and later(latest, delay) or delay

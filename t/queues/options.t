@@ -39,26 +39,39 @@ sub rejected {
 }
 
 subtest 'a delay in the query' => sub {
-    my $queue = NgxQueues::Queue->new($server);
+    my $queue = NgxQueues::Queue->new($server, retentionSeconds => 345_600);
 
     $queue->post('/messages?x=%zz&delaySeconds=600', { body => 'a' });
     is($queue->counts, '0 0 1', 'is applied');
     $queue->post('/messages?delaySeconds=600',
                  { messages => [{ body => 'b', delaySeconds => 0 }, { body => 'c' }] });
     is($queue->counts, '1 0 2', 'to the messages without their own');
-    $queue->post("/messages?delaySeconds=$_", { body => 'd' }) for 9999, 'soon', '';
-    is($queue->counts, '3 0 3', 'an invalid one does not fail the send');
-    $queue->post("/messages?delaySeconds=$_", { body => 'e' }) for 345540, 345541, 99999999;
-    is($queue->counts, '5 0 4', 'nor one beyond the retention, which is ignored');
-    ok(wait_for(sub { $server->error_log =~ /ignores "delaySeconds".*345541 seconds/ }),
-       'and logged');
+    $queue->post("/messages?$_", { body => 'd' }) for qw/delaySeconds=345540 delayseconds=600 xdelaySeconds=x/;
+    is($queue->counts, '2 0 4', 'up to the retention, and whatever the case of its name');
 
+    for my $path ('/messages', '/messages/import') {
+        my $response = $queue->post("$path?delaySeconds=345541", { messages => [{ body => 'e' }] });
+
+        like("$response->{status} $response->{json}{field} $response->{body}",
+             qr/\A400 delaySeconds .*The delay is 345541 seconds.*retentionSeconds is 345600/, "$path: beyond it");
+    }
+
+    is($queue->counts, '2 0 4', 'nothing is stored');
+};
+
+subtest 'a delay in the query of a send with groups' => sub {
     my $fifo = NgxQueues::Queue->new($server, kind => 'fifo');
+    my $fair = NgxQueues::Queue->new($server, fairGroups => \1);
+    my $batch = { messages => [{ body => 'a', groupId => 'g', deduplicationId => 'a' }] };
 
-    is($fifo->post('/messages?delaySeconds=5', { body => 'a', groupId => 'g',
-                   deduplicationId => 'a' })->{status}, 201, 'nor one for a FIFO queue');
-    like($server->error_log, qr/"delaySeconds" was not applied as given: .*$_/,
-         "the log says: $_") for 'clamped', 'whole number', 'FIFO';
+    # The second request finds the queue's kind in the worker's cache.
+    for my $path (qw{/messages /messages /messages/import}) {
+        like($fifo->post("$path?delaySeconds=5", $batch)->{body},
+             qr/query parameter \\"delaySeconds\\" cannot be set per message in a FIFO queue/, "$path: FIFO");
+    }
+
+    $fair->post('/messages?delaySeconds=600', { body => 'a', groupId => 'g' });
+    is($fifo->counts . ', ' . $fair->counts, '0 0 0, 0 0 1', 'only a standard queue takes it');
 };
 
 subtest 'receive options in the query' => sub {
@@ -68,7 +81,12 @@ subtest 'receive options in the query' => sub {
     is(received($queue, 'maxMessages=3&visibilityTimeoutSeconds=0'), 3, 'maxMessages');
     is($queue->counts, '16 0 0', 'visibilityTimeoutSeconds');
     is(received($queue, 'maxMessages=3', { maxMessages => 2 }), 2, 'the body wins');
-    is(received($queue, 'maxMessages=100'), 10, 'a number is clamped');
+
+    my ($message) = $queue->receive;
+
+    is($queue->post('/messages/receive?visibilityTimeoutSeconds=10m', { ack => [$message->{receiptHandle}] })->{status},
+       400, 'an invalid value is rejected');
+    is($queue->counts, '13 3 0', 'before anything is acknowledged or received');
 
     $queue = NgxQueues::Queue->new($server);
     $queue->send({ body => 'a', delaySeconds => 1 });
@@ -87,8 +105,10 @@ subtest 'the delay of a message' => sub {
                           . '&QueueUrl=' . $queue->name), 65, 60, '-', 'in SQS');
     $queue->send({ body => 'a', delaySeconds => 59 });
     is($queue->counts, '0 0 1', 'only a shorter one is stored');
-    $queue->post("/messages?delaySeconds=$_", { body => 'a' }) for 59, 60;
-    is($queue->counts, '1 0 2', 'in the query, only a shorter one is applied');
+    rejected($queue->post('/messages?delaySeconds=60', { messages => [{ body => 'a', delaySeconds => 5 }, { body => 'b' }] }),
+             60, 60, 'delaySeconds', 'in the query');
+    $queue->post('/messages?delaySeconds=59', { body => 'a' });
+    is($queue->counts, '0 0 2', 'which also takes only a shorter one');
 };
 
 subtest 'the delay of a queue' => sub {
@@ -133,7 +153,6 @@ subtest 'a queue that already has such a delay' => sub {
     is($client->post('/in', 'a')->{status}, 202, 'and the corrected queue works');
 };
 
-$server->finish(allow => [qr/was not applied as given/, qr/not shorter than its retention/,
-                          qr/ignores "delaySeconds"/]);
+$server->finish(allow => [qr/not shorter than its retention/]);
 
 done_testing;

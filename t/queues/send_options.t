@@ -1,4 +1,4 @@
-# The headers and query parameters of a send.
+# The headers of a send, and the query parameters of a send or receive.
 
 use strict;
 use warnings;
@@ -77,15 +77,40 @@ main::batch(1, '')
 --- response_body_like eval
 [main::stored(100), '1 to 20 message objects', '1 to 10 message objects', '1 to 10 ']
 
-=== maxMessages is clamped, like the other options in a query
+=== maxMessages must be in its range, also for one message
 --- request eval
-[map { main::batch(@$_) } [101, '?maxMessages=101'], [10, '?maxMessages=1']]
+[(map { main::batch(10, "?maxMessages=$_") } 101, 9, 'x'), qq(POST $::queues/q/messages?maxMessages=x\n{"body":"x"})]
 --- error_code eval
-[400, 201]
+[(400) x 4]
 --- response_body_like eval
-['1 to 100 message objects', main::stored(10)]
---- error_log
-query parameter "maxMessages" was not applied as given
+[('must be an integer from 10 to 100.*"field":"maxMessages"') x 4]
+
+=== delaySeconds must be an integer in its range
+--- request eval
+[map { main::batch(1, "?delaySeconds$_") } qw/=600.0 =10m =3600000000 =34560001 =-1 =/, '']
+--- error_code eval
+[(400) x 7]
+--- response_body_like eval
+[('The query parameter ."delaySeconds." must be an integer from 0 to 34560000.*"field":"delaySeconds"') x 7]
+
+=== a repeated query parameter
+--- request eval
+[main::batch(1, '?delaySeconds=0&delaySeconds=600'), "POST $::queues/q/messages/receive?waitSeconds=0&waitSeconds=1",
+ "GET $::queues/q/messages/01890000-0000-7000-8000-000000000001?waitSeconds=0&waitSeconds=1"]
+--- error_code eval
+[(400) x 3]
+--- response_body_like eval
+[('must be sent only once') x 3]
+
+=== a receive's query parameters must be integers in their ranges, even beside a field
+--- request eval
+[map { qq(POST $::queues/q/messages/receive?$_\n{"waitSeconds":0}) }
+     qw/visibilityTimeoutSeconds=10m visibilityTimeoutSeconds=43201 maxMessages=0 maxMessages=11 waitSeconds=21/]
+--- error_code eval
+[(400) x 5]
+--- response_body_like eval
+[('from 0 to 43200.*"field":"visibilityTimeoutSeconds"') x 2, ('from 1 to 10.*"field":"maxMessages"') x 2,
+ 'from 0 to 20.*"field":"waitSeconds"']
 
 === an Idempotency-Key with another request
 --- more_headers

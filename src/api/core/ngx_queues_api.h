@@ -481,16 +481,11 @@ ngx_int_t ngx_queues_api_query_integer(ngx_queues_api_t *api,
     ngx_uint_t *n);
 
 /*
- * Reads a query parameter that stands in for an integer field.  It never fails
- * the request: a number is clamped, any other value is ignored, and both are
- * logged.  *n is untouched if there is no number.
+ * The same for an operation that ignores unknown parameters, even malformed
+ * ones.  The case of the name does not matter.
  */
-void ngx_queues_api_query_option(ngx_queues_api_t *api, const ngx_str_t *name,
-    int64_t min, int64_t max, int64_t *n);
-
-/* Logs why such a parameter was not applied as given. */
-void ngx_queues_api_query_warn(ngx_queues_api_t *api, const ngx_str_t *name,
-    const char *reason);
+ngx_int_t ngx_queues_api_query_option(ngx_queues_api_t *api,
+    const ngx_str_t *name, int64_t min, int64_t max, int64_t *n);
 
 
 /* Allocates and zeroes api->data; NULL after an error response. */

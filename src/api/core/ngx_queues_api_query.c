@@ -98,43 +98,43 @@ ngx_queues_api_query_integer(ngx_queues_api_t *api, ngx_str_t *value,
 }
 
 
-void
+ngx_int_t
 ngx_queues_api_query_option(ngx_queues_api_t *api, const ngx_str_t *name,
     int64_t min, int64_t max, int64_t *n)
 {
-    ngx_int_t  number;
-    ngx_str_t  value;
+    ngx_str_t   rest, value, found;
+    ngx_uint_t  number, is_repeated;
 
-    if (ngx_http_arg(api->op->request, name->data, name->len, &value) != NGX_OK
-        || value.len == 0)
-    {
-        return;
+    rest = api->op->request->args;
+    number = 0;
+    is_repeated = 0;
+
+    while (ngx_queues_base_word(&rest, '&', &value) == NGX_OK) {
+
+        if (ngx_queues_base_word(&value, '=', &found) != NGX_OK
+            || found.len != name->len
+            || ngx_strncasecmp(found.data, name->data, name->len) != 0)
+        {
+            continue;
+        }
+
+        if (is_repeated) {
+            return ngx_queues_api_invalid_input(api, "query parameter", name,
+                                                "must be sent only once");
+        }
+
+        if (ngx_queues_api_query_integer(api, &value, name, (ngx_uint_t) min,
+                                         (ngx_uint_t) max, &number)
+            != NGX_OK)
+        {
+            return NGX_ERROR;
+        }
+
+        *n = (int64_t) number;
+        is_repeated = 1;
     }
 
-    number = ngx_atoi(value.data, value.len);
-
-    if (number == NGX_ERROR) {
-        ngx_queues_api_query_warn(api, name, "it is not a whole number");
-        return;
-    }
-
-    *n = ngx_max(min, ngx_min(number, max));
-
-    if (*n != number) {
-        ngx_queues_api_query_warn(api, name,
-                                  "it is out of range and was clamped");
-    }
-}
-
-
-void
-ngx_queues_api_query_warn(ngx_queues_api_t *api, const ngx_str_t *name,
-    const char *reason)
-{
-    ngx_log_error(NGX_LOG_WARN, api->op->request->connection->log, 0,
-                  "query parameter \"%V\" was not applied as given: %s; "
-                  "correct the client's query string",
-                  name, reason);
+    return NGX_OK;
 }
 
 

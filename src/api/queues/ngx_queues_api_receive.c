@@ -197,18 +197,20 @@ ngx_queues_api_acks_finish(ngx_queues_api_acks_t *acks,
 }
 
 
-/* an integer that may also come from the query string */
+/* an integer that may also come from the query string; the body wins */
 
 static ngx_int_t
 ngx_queues_api_read_option(ngx_queues_api_input_t *in, void *member)
 {
-    if (!ngx_queues_api_absent(in)) {
-        return ngx_queues_api_read_integer(in, member);
+    if (ngx_queues_api_query_option(in->api, &in->field->name, in->field->min,
+                                    in->field->max, member)
+        != NGX_OK)
+    {
+        return NGX_ERROR;
     }
 
-    ngx_queues_api_query_option(in->api, &in->field->name, in->field->min,
-                                in->field->max, member);
-    return NGX_OK;
+    return ngx_queues_api_absent(in) ? NGX_OK
+                                     : ngx_queues_api_read_integer(in, member);
 }
 
 

@@ -23,7 +23,7 @@ sub times_of {
     return ($r->call('ZSCORE', key('y', $queue, 1), $id), $id =~ /(\d+)-/);
 }
 
-for ([5, 5], [1000, 1000], ['?5', 5], ['?3540', 3540], ['?3541', 7]) {
+for ([5, 5], [1000, 1000], [3540, 3540], ['', 7]) {
     my ($argument, $seconds) = @$_;
     my ($due, $sent) = times_of($argument);
 
@@ -40,7 +40,7 @@ like(send_after($time), qr/^QUEUES LIMIT The delay is/,
 like(send_after('@' . ($time + 3_600_000)), qr/^QUEUES LIMIT deliverAt is/,
      'a due time must fit the retention');
 like(send_after($_), qr/^QUEUES ARGUMENT /, "$_ is malformed")
-    for qw/@ ? @x ?-1 !5/;
+    for qw/@ @x @-1 ?5 !5/;
 
 sound('the invariants hold');
 
