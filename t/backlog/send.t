@@ -133,6 +133,30 @@ for my $kind ([standard => ()], [FIFO => %fifo]) {
         is(count_files($project), 3, '... in three files');
     };
 
+    subtest "a $name queue compares the job names of packed messages" => sub {
+        my $project = "disk/names-$name";
+        my $queue = queue($project, %settings ? %settings : (
+            deduplicationWindowSeconds => 600, contentBasedDeduplication => \1));
+        my ($charge, $ship, $refund) = map { message($queue, $text, attributes => { 'job.name' => $_ }) }
+                                       qw/charge ship refund/;
+        my @first = map { $queue->send($_) } $charge, $ship;
+        my @ids = $queue->send($ship, $refund, $charge, $refund);
+
+        is_deeply([@ids[2, 0, 3]], [@first, $ids[1]], 'equal ones are duplicates');
+        is(forms($queue), 'reference reference reference', 'the others are stored');
+        is(count_files($project), 3, '... in three files');
+    };
+
+    subtest "a changed retry to a $name queue writes no file" => sub {
+        my $project = "disk/changed-$name";
+        my $queue = queue($project, %settings);
+
+        is(join(' ', map { $queue->post('/messages', message($queue, "$_$text"),
+                                        headers => { 'Idempotency-Key' => 'key' })->{status} } 1, 2, 1),
+           '201 409 201', 'it is rejected');
+        is(forms($queue) . ' ' . count_files($project), 'reference 1', 'only the first is stored');
+    };
+
     subtest "sends that a $name queue rejects write no file" => sub {
         my $project = "disk/rejected-$name";
         my $queue = queue($project, %settings, maxBacklog => 1,

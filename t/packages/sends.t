@@ -67,6 +67,21 @@ scenario $server, 'slots', sub {
     is($send->(undef, idempotency => \0), undef, 'without idempotency, there is none');
 };
 
+scenario $server, 'deduplication by content compares the name', sub {
+    my ($app) = @_;
+
+    for my $settings ({ name => 'standard', deduplicationWindowSeconds => 600 }, { name => 'q.fifo', kind => 'fifo' }) {
+        my $name = $settings->{name};
+        my @jobs = map { +{ name => $_, data => { order => 7 }, $settings->{kind} ? (groupId => 'g') : () } }
+                   'charge', 'ship', "\x{e9}", 'ship', "\x{e9}";
+
+        $app->api(post => '', { %$settings, contentBasedDeduplication => \1 });
+        $app->call(queue => $name, {}, {});
+        is(join(' ', map { $app->call(sendMany => $name, [$_])->[0]{duplicate} ? 'duplicate' : 'new' } @jobs),
+           'new new new duplicate duplicate', $name);
+    }
+};
+
 scenario $server, 'batchSize', sub {
     my ($app) = @_;
 

@@ -388,13 +388,16 @@ ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
                                                rc == NGX_DECLINED, message);
     }
 
-    if (rc == NGX_OK && fifo && message->id.len == 0
-        && EVP_Digest(api->op->body.data, api->op->body.len, message->hash,
-                      NULL, EVP_sha256(), NULL)
-           != 1)
+    if (rc != NGX_OK || !fifo || message->id.len) {
+        return rc;
+    }
+
+    if (EVP_Digest(api->op->body.data, api->op->body.len, message->hash, NULL,
+                   EVP_sha256(), NULL)
+        != 1)
     {
         return NGX_ERROR;
     }
 
-    return rc;
+    return ngx_queues_api_hash_job_name(message);
 }
