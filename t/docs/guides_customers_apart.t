@@ -234,15 +234,16 @@ story 'patterns' => sub {
          ['abba', 'all ends'], ['aba', 'all'], ['abbac', 'all'], ['xyy', 'all parts'], ['xy', 'all'],
          ['yxy', 'all'], ['[u]ser.?1', 'all glob'], ['a' x 200, 'all'])
     {
-        is(reached(sender("notify globex $_->[0] evt 1")), $_->[1], substr $_->[0], 0, 20);
+        is(reached(sender("notify globex $_->[0] evt-$runs 1")), $_->[1], substr $_->[0], 0, 20);
     }
 
     sender('assign users users');
-    is(reached(sender('notify users user.deleted evt 1')), 'users', 'notify has only its own matches');
+    is(reached(sender("notify users user.deleted evt-$runs 1")), 'users', 'notify has only its own matches');
     $client->delete(api('/queues/all'));
     sender(['add', 'all', url('all'), 'new.*'], CUSTOMER => 'globex');
     is(reached(sender('notify globex old evt 1')) . '|' . reached(sender('notify globex new.a evt 1')), '|all',
        'the patterns of a deleted queue are dropped');
+    like(sender('notify globex new.a evt 2'), qr/^failed: all 409 .*idempotency_conflict.*own id/s, 'an id names one event');
 };
 
 story 'types and assign' => sub {

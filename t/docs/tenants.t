@@ -107,10 +107,10 @@ subtest 'keys and ids in a shared queue' => sub {
     my $queue = project . '/queues/shared';
     my $key = advice('docs/jobs/tenants.md', qr/`(acme:\S+)`/);
     my $ids = sub {
-        my ($fields, %headers) = @_;
+        my ($fields) = @_;
 
         my %ids = map {
-            $admin->post("$queue/messages", { body => '{}', groupId => $_, $fields->($_) }, headers => \%headers)
+            $admin->post("$queue/messages", { body => '{}', groupId => $_, $fields->($_) })
                   ->{json}{messages}[0]{messageId} => 1
         } @TENANTS;
 
@@ -126,7 +126,15 @@ subtest 'keys and ids in a shared queue' => sub {
         is($ids->(sub { ($field => $key =~ s/acme/$_[0]/r, @keep) }), 2, 'but not one with their name');
     }
 
-    is($ids->(sub { () }, 'Idempotency-Key' => 'a'), 2, 'they do not share an Idempotency-Key');
+    my $status = sub {
+        my ($tenant, $value) = @_;
+
+        return $admin->post("$queue/messages", { body => '{}', groupId => $tenant },
+                            headers => { 'Idempotency-Key' => $value })->{status};
+    };
+
+    is(join(' ', map { $status->($_, 'report') } @TENANTS), '201 409', 'tenants share a plain Idempotency-Key');
+    is(join(' ', map { $status->($_, $key =~ s/acme/$_/r) } @TENANTS), '201 201', 'but not one with their name');
 };
 
 subtest 'replies' => sub {

@@ -351,7 +351,8 @@ def notify(customer: str, event_type: str, event_id: str, text: str) -> None:
             print(name, error, file=sys.stderr)
             failed = True
     if failed:
-        sys.exit("Repeat the command: stored events are not duplicated.")
+        sys.exit("Repeat the command: stored events are not duplicated. "
+                 "A different event needs its own id.")
 
 
 def replay(name: str, event_type: str, event_id: str, text: str) -> None:
