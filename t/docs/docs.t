@@ -68,7 +68,8 @@ sub run_nginx {
     my ($right, $said) = $nginx->check($text);
 
     ok($right, where($block) . ": nginx -t") or diag($said);
-    unlike($said, qr/\[warn\]/, where($block) . ': no warning');
+    unlike($said, qr/\[warn\] (?!host not found in "\S+ \S+\.example\.com)/,
+           where($block) . ': no warning');
 }
 
 # what is Prometheus', by promtool

@@ -86,7 +86,8 @@ for my $kind (qw/standard fifo/) {
     subtest "$kind: dead-lettering, redrives and expiry continue" => sub {
         my $dead = queue(kind => $kind);
         my $queue = queue(kind => $kind, redrivePolicy =>
-                          { deadLetterQueueId => $dead->name, maxReceiveCount => 1 });
+                          { deadLetterQueueId => $dead->name, maxReceiveCount => 1,
+                            onExpiry => 'delete' });
 
         put($queue, qw/a b/);
 

@@ -182,6 +182,6 @@ __DATA__
 --- error_code eval: [201, 200, 200, 202, 200, 200, 404]
 --- response_body_like eval
 ['^\{"messages":\[', '"body":"1"',
- '"visible":1,"inFlight":1,"delayed":1,"running":1,"retrying":0,"deadLetterSource":0,"oldestMessageAgeSeconds":[0-9],"approximateBytes":[1-9]\d+,"approximateDiskBytes":0},"totals":\{"sent":3,' . $::nothing =~ s/^.*?,//r . '},"problems":\[\],"schedules":\[]}$',
+ '"visible":1,"inFlight":1,"delayed":1,"running":1,"retrying":0,"deadLetterSource":0,"oldestMessageAgeSeconds":[0-9],"nextExpiryInSeconds":\d+,"approximateBytes":[1-9]\d+,"approximateDiskBytes":0},"totals":\{"sent":3,' . $::nothing =~ s/^.*?,//r . '},"problems":\[\],"schedules":\[]}$',
  '^\{}$', main::queue("a", counts => $::empty, totals => $::nothing), '^\{"messages":\[\]}$',
  "queue_not_found"]

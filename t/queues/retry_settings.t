@@ -98,7 +98,7 @@ __DATA__
 Authorization: Bearer qk_test-all-0123456789abcdefghijklmn
 Idempotency-Key: once
 --- request eval
-my $create = "POST $::queues\n{\"name\":\"once\",\"retryPolicy\":{\"delaysSeconds\":[$::longest]}}";
+my $create = "POST $::queues\n{\"name\":\"once\",\"retentionSeconds\":345600,\"retryPolicy\":{\"delaysSeconds\":[$::longest]}}";
 [$create, "DELETE $::queues/once", $create]
 --- error_code eval: [201, 204, 201]
 --- response_body_like eval

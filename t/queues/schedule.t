@@ -180,7 +180,7 @@ subtest 'the age does not include the wait' => sub {
 };
 
 subtest 'the retention cannot expire scheduled messages' => sub {
-    my $queue = queue();
+    my $queue = queue(retentionSeconds => 4 * $DAY);
     my ($far) = $queue->send({ body => 'far', delaySeconds => 2 * $DAY });
 
     advance($DAY);
@@ -254,6 +254,7 @@ subtest 'queues_enqueue and queues_queue' => sub {
     like(outcome($client->post("/in?delay=$_", 'a')), qr/^400 .*delay must be/, $_)
         for qw/soon -1 401d 500ms/;
     like(outcome($client->post('/in?delay=2d', 'a')), qr/^400 .*retentionSeconds/, 'too late');
+    $client->patch("$queues/brief", { retentionSeconds => 3 * $DAY });
     is($client->post('/never', 'a')->{status}, 503, "a constant is not the sender's fault");
     like($server->error_log, qr/too short for "delay="/, 'and is logged');
     like(outcome($client->post("/in?delay=$_", 'a')), qr/^400 $MAXIMUM/, "too distant: $_")

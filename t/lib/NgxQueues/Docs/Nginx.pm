@@ -70,10 +70,7 @@ sub whole {
             while $text =~ s/^(queues_signature\s(?:"[^"]*"|[^;"])*;)//m;
         $text = "server {\nlisten 8080;\n$text\n}"
             if $top{location} && !$top{server};
-
-        # The file around a fragment starts the module, and has a resolver.
-        $text .= "\nresolver 127.0.0.1;" if $text !~ /^\s*resolver\s/m;
-        $text = "http {\n$signatures\n$text\nqueues_queue docs/docs/docs;\n}";
+        $text = "http {\n$signatures\n$text\n}";
     }
 
     my $dir = $self->{dir};
@@ -85,6 +82,9 @@ sub whole {
         ssl_certificate_key => '/etc/nginx/docs.key',
         $text =~ /^\s*queues_backlog\s+\S+\s+disk/m
             ? (queues_backlog_path => '/var/lib/nginx/queues') : (),
+
+        # The file around a fragment starts the module, and has a resolver.
+        $top{events} ? () : (queues_queue => 'docs/docs/docs', resolver => '127.0.0.1'),
     );
     my $missing = join '', map { "$_ $mine{$_};\n" }
         grep { $text !~ /^\s*$_\s/m } sort keys %mine;
