@@ -299,6 +299,7 @@ server {
         queues_wait acme/shop/app timeout=1m group_id=$remote_addr;
         proxy_pass http://127.0.0.1:3000;
     }
+    location /reports { proxy_pass http://127.0.0.1:3001; }
     location /open { queues_wait off; proxy_pass http://127.0.0.1:3000; }
     location = /later { queues_enqueue acme/shop/expired delay=365d; }
     location = /render {

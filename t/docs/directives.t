@@ -327,10 +327,14 @@ sub nginx {
         }
     }
 
+    # queues_wait needs a *_pass
+
+    my $pass = 'proxy_pass http://127.0.0.1:1;';
+
     $s->configure(
         http => "resolver 127.0.0.1;\n$in{http}", server => $in{server} // '',
-        locations => join("\n", @locations,
-            'location / { queues_api; ' . ($in{location} // '') . ' }'));
+        locations => join("\n", @locations, "location /app/ { $pass }",
+            'location / { queues_api; ' . ($in{location} // '') . " location /nested/ { $pass } }"));
 
     return $s->test_configuration;
 }

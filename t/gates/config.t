@@ -20,7 +20,7 @@ my @invalid = (
     [ 'queues_gate o/p/b timeout=1s;', '', 'unknown parameter "timeout="' ],
     [ 'queues_gate o/p/a;', '', 'the gate is duplicate' ],
     (map { [ '', "queues_wait o/p/a $_;", qq(invalid "$_") ] } qw/timeout=0 timeout=61m/),
-    [ '', 'queues_wait o/p/a bypass=$missing;', 'unknown "missing" variable' ],
+    [ '', 'queues_wait o/p/a bypass=$missing; empty_gif;', 'unknown "missing" variable' ],
     (map { [ '', "queues_wait o/p/a busy_timeout=$_;", qq(invalid "busy_timeout=$_") ] } qw/0 soon/),
     [ '', 'queues_wait o/p/a event_streams=on;', 'invalid "event_streams=on"' ],
     [ '', 'queues_wait o/p/a busy_timeout=31s;', '"busy_timeout=" above its "timeout=" of 30000ms' ],
@@ -61,10 +61,10 @@ __DATA__
 queues_gate o/p/a max_waiting=10000 max_concurrency=10000 max_concurrency_per_group=10000;
 $TEST_NGINX_QUEUES
 --- config
-location / { queues_wait o/p/a timeout=1h busy_timeout=1h; return 204; }
+location / { queues_wait o/p/a timeout=1h busy_timeout=1h; empty_gif; }
 --- request
 GET /
---- error_code: 204
+--- error_code: 200
 
 === with bypass=, an application can call itself through its only slot
 --- http_config

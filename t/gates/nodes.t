@@ -124,19 +124,6 @@ for my $places (8192, 8193) {
        $places - 8192, "warnings about max_waiting=$places with 8192 connections");
 }
 
-for my $case ([ 1, 'try_files $uri @app;' ], [ 0, 'location /a/b { proxy_pass http://APP; }' ],
-              [ 0, 'if ($arg_a) { proxy_pass http://APP; }' ])
-{
-    my ($warnings, $content) = @$case;
-    my (undef, $output) = $site->configure(0, locations => <<"END")->test_configuration;
-location /a { queues_wait o/p/app; $content }
-location \@app { proxy_pass http://APP; }
-END
-
-    is(scalar(() = $output =~ /\[warn\].*"queues_wait o\/p\/app" in \S+:\d+ has no effect/g),
-       $warnings, "warnings about queues_wait with $content");
-}
-
 $site->finish;
 
 done_testing;

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# nginx -t warns of a queues_wait that does not do what it seems to, and not of
-# its correct neighbors.
+# nginx -t rejects or warns of a queues_wait that does not do what it seems to, and
+# accepts its correct neighbors.
 
 use strict;
 use warnings;
@@ -15,7 +15,7 @@ my ($first, $second) = map { "proxy_pass http://127.0.0.1:$_;" } 1, 2;
 my $target = "internal; queues_push_target app o/p/*; proxy_http_version 1.1; $first";
 my $different = qr{in \S+:\d+ covers different upstreams in the locations "/" and "/a"};
 
-# The content of a second location in a gated server, and its warning.
+# The content of a second location in a gated server, its message, and whether that is an error.
 
 for my $case (
     [ 'queues_wait off; try_files $uri /index.php;', qr/off" in \S+:\d+ has no effect.*"bypass="/ ],
@@ -27,16 +27,20 @@ for my $case (
     [ 'proxy_pass http://127.0.0.1:1/path;' ],
     [ 'proxy_pass http://$host;' ],
     [ "queues_wait o/p/app; $second if (\$args) { $first }" ],
-    (map { [ "queues_wait o/p/app group_id=$_; $first set \$tenant a;", qr/one group: write "\$$_"/ ] }
+    (map { [ "queues_wait o/p/app group_id=$_; $first set \$tenant a;", qr/one group: write "\$$_"/, 1 ] }
      qw/remote_addr http_x_tenant tenant/),
     (map { [ "queues_wait o/p/app $_; $first" ] }
      qw/group_id=reports group_id=http_$host bypass=$arg_a bypass=0/),
-    [ "$target queues_wait o/p/app;", qr/no effect on push deliveries.*"max_concurrency=" of "queues_queue"/ ],
+    [ "$target queues_wait o/p/app;", qr/no effect on push deliveries.*"max_concurrency=" of "queues_queue"/, 1 ],
     [ "$target queues_wait off;" ],
     [ $target ],
-    [ "queues_wait o/p/app bypass=off; $first", qr/"bypass=off" .* no request waits/ ])
+    [ "queues_wait o/p/app bypass=off; $first", qr/"bypass=off" .* no request waits/, 1 ],
+    [ "queues_wait o/p/app; location /a/b { $first }" ],
+    [ "queues_wait o/p/app; if (\$arg_a) { $first }" ],
+    [ 'queues_wait o/p/app; try_files $uri /index.php;', qr/has no effect: move it/, 1 ])
 {
-    my ($content, $warning) = @$case;
+    my ($content, $message, $is_error) = @$case;
+    my $level = $is_error ? 'emerg' : 'warn';
     my $push = $content =~ /queues_push_target/ ? 'resolver 127.0.0.1;' : 'queues_push off;';
 
     $server->configure(http => "queues_gate o/p/app; $push",
@@ -44,9 +48,9 @@ for my $case (
 
     my ($loads, $output) = $server->test_configuration;
 
-    ok($loads, "$content loads");
-    like(join("\n", $output =~ /\[warn\] (.*)/g), $warning ? qr/\A.*$warning.*\z/ : qr/\A\z/,
-         $warning ? 'with one warning' : 'without a warning');
+    is(!!$loads, !$is_error, $content . ($is_error ? ' fails' : ' loads'));
+    like(join("\n", $output =~ /(\[(?:warn|emerg)\] .*)/g), $message ? qr/\A\[$level\] .*$message.*\z/ : qr/\A\z/,
+         $message ? 'with one message' : 'without a message');
 }
 
 done_testing;

@@ -1,5 +1,5 @@
 
-/* Warns of gate configurations that load, but do not work as intended. */
+/* Finds gate configurations that parse, but do not work as intended. */
 
 #include "ngx_queues_api_gates.h"
 
@@ -130,7 +130,7 @@ ngx_queues_gate_names_variable(ngx_conf_t *cf, ngx_str_t *text)
 }
 
 
-void
+ngx_int_t
 ngx_queues_gate_check_wait(ngx_conf_t *cf, ngx_queues_wait_conf_t *wait)
 {
     if (wait->gate == NULL) {
@@ -142,20 +142,20 @@ ngx_queues_gate_check_wait(ngx_conf_t *cf, ngx_queues_wait_conf_t *wait)
                           wait->file, wait->line);
         }
 
-        return;
+        return NGX_OK;
     }
 
     /* typically beside try_files, whose fallback does not inherit it */
 
     if (!wait->has_handler) {
-        ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"queues_wait %V\" in %s:%ui has no effect: move it "
                       "to the location that has \"proxy_pass\" or another "
                       "\"*_pass\"", &wait->path, wait->file, wait->line);
     }
 
     if (wait->in_push_target) {
-        ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"queues_wait %V\" in %s:%ui has no effect on push "
                       "deliveries: limit them with \"max_concurrency=\" of "
                       "\"queues_queue\", and give the push target a location "
@@ -176,7 +176,7 @@ ngx_queues_gate_check_wait(ngx_conf_t *cf, ngx_queues_wait_conf_t *wait)
     if (wait->group && wait->group->lengths == NULL
         && ngx_queues_gate_names_variable(cf, &wait->group->value))
     {
-        ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"group_id=%V\" in %s:%ui is constant, so all requests "
                       "are one group: write \"$%V\", or rename the group",
                       &wait->group->value, wait->file, wait->line,
@@ -186,11 +186,13 @@ ngx_queues_gate_check_wait(ngx_conf_t *cf, ngx_queues_wait_conf_t *wait)
     if (wait->bypass && wait->bypass->lengths == NULL
         && !ngx_queues_text_is(&wait->bypass->value, "0"))
     {
-        ngx_log_error(NGX_LOG_WARN, cf->log, 0,
+        return ngx_queues_conf_error(cf,
                       "\"bypass=%V\" in %s:%ui is constant, so no request "
                       "waits: use a variable, or remove the parameter",
                       &wait->bypass->value, wait->file, wait->line);
     }
+
+    return NGX_OK;
 }
 
 

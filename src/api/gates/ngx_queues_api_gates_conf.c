@@ -227,7 +227,9 @@ ngx_queues_api_gates_check(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf)
                           "\"timeout=\"", &wait->path, wait->timeout);
         }
 
-        ngx_queues_gate_check_wait(cf, wait);
+        if (ngx_queues_gate_check_wait(cf, wait) != NGX_OK) {
+            return NGX_ERROR;
+        }
     }
 
     if (qmcf->gates == NULL) {
