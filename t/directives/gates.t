@@ -146,7 +146,7 @@ done
     }
 --- init: ::await_gate();
 --- request
-GET /first
+POST /first
 --- response_body
 data: done
 
@@ -162,7 +162,126 @@ invalid "event_streams=off"
 
 
 
-=== TEST 9: queues_wait: in a pause, one request waits, and the next gets the error page
+=== TEST 9: queues_wait: with client_abort=cancel, a client that leaves frees its slot
+The application's own request waits for the slot, so it never responds.
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_gate acme/shop/app max_concurrency=1 max_waiting=1;
+--- config
+    queues_wait acme/shop/app timeout=5m client_abort=cancel;
+
+    location /v1/      { queues_api; }
+    location = /app    { return 200 "done\n"; }
+    location = /first  { proxy_pass http://$TEST_NGINX_APP/second; }
+    location = /second { proxy_pass http://$TEST_NGINX_APP/app; }
+--- init
+::await_gate();
+my $leaving = ::client()->start(GET => '/first');
+::await_body($::gate, qr/"running":1,"waiting":1\b/);
+$leaving->close;
+::await_gate();
+--- request
+GET /second
+--- response_body
+done
+
+
+
+=== TEST 10: queues_wait: an unknown value of client_abort=
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_gate acme/shop/app;
+--- config
+    location / { queues_wait acme/shop/app client_abort=on; }
+--- must_die
+--- error_log
+[emerg]
+invalid "client_abort=on" in "queues_wait": specify ignore or cancel
+
+
+
+=== TEST 11: queues_wait: a location without a *_pass
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_gate acme/shop/app;
+--- config
+    location /    { queues_wait acme/shop/app; try_files $uri @app; }
+    location @app { proxy_pass http://$TEST_NGINX_APP; }
+--- must_die
+--- error_log
+[emerg]
+has no effect: move it to the location that has "proxy_pass"
+
+
+
+=== TEST 12: queues_wait: a push target
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_gate acme/shop/app;
+--- config
+    location = /_app {
+        internal;
+        queues_push_target app acme/shop/*;
+        queues_wait acme/shop/app;
+        proxy_pass http://$TEST_NGINX_APP;
+    }
+--- must_die
+--- error_log
+[emerg]
+has no effect on push deliveries
+
+
+
+=== TEST 13: queues_wait: a constant bypass=
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_gate acme/shop/app;
+--- config
+    location / { queues_wait acme/shop/app bypass=off; proxy_pass http://$TEST_NGINX_APP; }
+--- must_die
+--- error_log
+[emerg]
+is constant, so no request waits
+
+
+
+=== TEST 14: queues_wait: a variable without its $ in group_id=
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_gate acme/shop/app;
+--- config
+    location / { queues_wait acme/shop/app group_id=remote_addr; proxy_pass http://$TEST_NGINX_APP; }
+--- must_die
+--- error_log
+[emerg]
+all requests are one group: write "$remote_addr"
+
+
+
+=== TEST 15: queues_wait: a push target can inherit a gate
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_gate acme/shop/app max_concurrency=1 max_waiting=1;
+--- config
+    queues_wait acme/shop/app;
+
+    location = /app  { return 200 "done\n"; }
+    location = /page { proxy_pass http://$TEST_NGINX_APP/app; }
+
+    location = /_app {
+        internal;
+        queues_push_target app acme/shop/*;
+        proxy_pass http://$TEST_NGINX_APP/app;
+    }
+--- request
+GET /page
+--- timeout: 20
+--- response_body
+done
+
+
+
+=== TEST 16: queues_wait: in a pause, one request waits, and the next gets the error page
 --- http_config
     $TEST_NGINX_QUEUES
     queues_gate acme/shop/app max_concurrency=1 max_waiting=1;

@@ -64,10 +64,8 @@ $app->release('page', always => 1);
 is(($site->wait_all([$request], 60))[0]{body}, 'a page', "and gets the application's response");
 is(($app->wait(1, path => $_))[0]{headers}{host}, '127.0.0.1', "$_ has the client's host") for qw{/webhooks /page};
 
-# Older versions of nginx send this header by default, so only the text shows it.
-
-like(block('README.md', qr/^queues_signature/), qr/^    proxy_set_header Connection close;/m,
-     'no idle connection occupies the application');
+unlike(block('README.md', qr/^queues_signature/),
+       qr/proxy_http_version|proxy_ignore_client_abort|event_streams=|Connection close/, 'the defaults are enough');
 
 $app->on('/events', { hold_body => 'events', headers => [ 'Content-Type' => 'text/event-stream' ], body => "\n" });
 $app->on('/webhooks', { hold => 'webhooks' });

@@ -43,7 +43,7 @@ location /stale {
     proxy_cache_use_stale updating;
     proxy_cache_background_update on;
     proxy_pass http://APP;
-    location /stale/ignore { proxy_ignore_client_abort on; proxy_pass http://APP; }
+    location /stale/ignore { queues_wait o/p/app client_abort=cancel; proxy_ignore_client_abort on; proxy_pass http://APP; }
     location /stale/threads { aio threads; proxy_pass http://APP; }
 }
 END
@@ -241,8 +241,9 @@ subtest 'a slow reader does not keep the slot of its update' => sub {
     }
 };
 
-subtest 'with proxy_ignore_client_abort, an update outlasts its client' => sub {
-    my $uri = '/stale/ignore';
+sub check_abandoned_update {
+    my ($uri) = @_;
+
     my %page = (headers => $EXPIRED, body => 'x' x 10_000_000);
 
     fetch($uri, %page);
@@ -263,14 +264,31 @@ subtest 'with proxy_ignore_client_abort, an update outlasts its client' => sub {
     $update = $app->take;
     $reader->close;
 
-    my $next = $site->start('/after/update');
+    my $next = $site->start("/after$uri");
 
     $site->await_counts(1, 1, 'the update keeps the slot of a client that has left');
     $app->respond($update, body => 'new');
     $app->serve;
     response($next);
     $site->passed_ok("$uri?leaves", qr/^200 /, 'then the request ends');
-    is(response($site->start($uri))->{headers}{'x-cache'}, 'HIT', 'and the page is updated');
+
+    return is(response($site->start($uri))->{headers}{'x-cache'}, 'HIT', 'and the page is updated');
+}
+
+subtest "an update outlasts its client: $_", \&check_abandoned_update, $_ for qw{/stale/default /stale/ignore};
+
+subtest 'a request that bypasses the cache outlasts its client' => sub {
+    my $leaving = $site->start('/abandoned?refresh=1');
+    my $request = $app->take;
+
+    $leaving->close;
+
+    my $next = $site->start('/after/abandoned');
+
+    $site->await_counts(1, 1, 'it keeps the slot');
+    $app->respond($request);
+    $app->serve;
+    is(summary($next), '200 MISS /after/abandoned', 'until the application responds');
 };
 
 subtest 'reconnects for an expired page leave no file open' => sub {

@@ -61,7 +61,7 @@ __DATA__
 queues_gate o/p/a max_waiting=10000 max_concurrency=10000 max_concurrency_per_group=10000;
 $TEST_NGINX_QUEUES
 --- config
-location / { queues_wait o/p/a timeout=1h busy_timeout=1h; empty_gif; }
+location / { queues_wait o/p/a timeout=1h busy_timeout=1h client_abort=ignore; empty_gif; }
 --- request
 GET /
 --- error_code: 200

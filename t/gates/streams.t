@@ -27,7 +27,11 @@ for my $case (
     [ 'GET /release', 'text/event-streams', 1 ],
     [ 'GET /release', 'text/csv', 1 ],
     [ 'GET /hold', 'text/event-stream', 1 ],
-    [ 'GET /default', 'text/event-stream', 1 ])
+    [ 'POST /hold', 'text/event-stream', 1 ],
+    [ 'GET /default', 'text/event-stream', 0 ],
+    [ 'GET /default', 'text/csv', 1 ],
+    [ 'POST /default', 'text/event-stream', 1 ],
+    [ 'PUT /default', 'text/event-stream', 1 ])
 {
     my ($line, $type, $slots) = @$case;
     my $client = IO::Socket::INET->new('127.0.0.1:' . $site->node->port);

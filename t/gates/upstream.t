@@ -33,11 +33,11 @@ location /auth { auth_request /check; proxy_pass http://APP; }
 location /mirror { mirror /check; proxy_pass http://APP; }
 location /check { proxy_pass http://APP; }
 location /if { if (\$arg_a) { set \$b 1; } limit_except GET { allow all; } proxy_pass http://APP; }
-location /events { proxy_pass http://APP; proxy_buffering off; }
+location /events { queues_wait o/p/app event_streams=hold; proxy_pass http://APP; proxy_buffering off; }
 location /socket { proxy_pass http://APP; proxy_set_header Upgrade \$http_upgrade; }
 location /stream { proxy_pass http://APP; proxy_request_buffering off; }
 location /impatient { proxy_pass http://APP; proxy_request_buffering off; client_body_timeout 1s; }
-location /ignore { proxy_pass http://APP; proxy_ignore_client_abort on; }
+location /abort { queues_wait o/p/app client_abort=cancel; proxy_pass http://APP; }
 location /intercept { proxy_pass http://APP; proxy_intercept_errors on; error_page 404 = \@app; }
 location /other { queues_wait o/p/other; proxy_pass http://APP; }
 location /down { queues_wait o/p/app timeout=1s; proxy_pass http://127.0.0.1:$closed;
@@ -349,7 +349,7 @@ subtest "a request that reached no application waits at its fallback's gate" => 
     is(summary($pending), '200 /spill', 'and then runs');
 };
 
-subtest 'a half-closed client, with proxy_ignore_client_abort' => sub {
+subtest 'a half-closed client' => sub {
     $site->await_counts(0, 0);
 
     my $pending = $site->start('/ignore?free', method => 'POST', body => 'a');

@@ -81,8 +81,12 @@ sub status_in_log {
 }
 
 subtest 'a gate' => sub {
-    my $site = NgxQueues::Gates->new(gate => 'max_concurrency=1', server => $listen, locations =>
-        'location /kept { queues_wait o/p/app timeout=5m; proxy_pass http://APP; proxy_ignore_client_abort on; }');
+    my $site = NgxQueues::Gates->new(gate => 'max_concurrency=1', server => $listen, locations => <<'END');
+proxy_buffering off;
+proxy_read_timeout 5m;
+location /kept   { queues_wait o/p/app timeout=5m; proxy_pass http://APP; proxy_request_buffering off; }
+location /cancel { queues_wait o/p/app client_abort=cancel; proxy_pass http://APP; }
+END
     my $app = $site->app;
     my $holder = $site->start('/holder');
     my $running = $app->take;
@@ -106,10 +110,37 @@ subtest 'a gate' => sub {
 
     my $next = start('/next');
 
-    $site->await_counts(1, 1, 'with proxy_ignore_client_abort, a running request keeps its slot');
+    $site->await_counts(1, 1, 'a running request keeps its slot');
     $app->respond($running);
     $app->serve;
     is(result($next)->{body}, '/next', 'until the application responds');
+
+    for my $case ([ '/poll', 1 ], [ '/upload', 1, 'pay' ], [ '/cancel', 0 ]) {
+        my ($uri, $slots, $body) = @$case;
+
+        push @waiting, start($uri, body => $body);
+        $running = $app->take;
+        cancel($waiting[-1]);
+        $site->await_counts($slots, 0, "$uri holds $slots after its client has cancelled it");
+        $app->respond($running);
+        $site->logged($uri);
+    }
+
+    for my $case ([ '/events', 'text/event-stream' ], [ '/events/post', 'text/event-stream', 'prompt' ],
+                  [ '/kept/events', 'text/event-stream', 'prompt' ], [ '/download', 'text/csv' ])
+    {
+        my ($uri, $type, $body) = @$case;
+
+        push @waiting, start($uri, body => $body, headers => { $body ? ('Content-Length' => length $body) : () },
+                             report_data => 1);
+        $running = $app->take;
+        print { $running->{socket} } "HTTP/1.1 200 OK\r\nContent-Type: $type\r\n\r\nfirst";
+        wait_for { slurp($waiting[-1]{out}) =~ /^data$/m };
+        cancel($waiting[-1]);
+        print { $running->{socket} } 'next' if $type eq 'text/csv';
+        like($site->logged($uri), qr/^200 /, "$uri ends " . ($type eq 'text/csv' ? 'at its next write' : 'while idle'));
+        $site->await_counts(0, 0);
+    }
 
     $app->down;
 

@@ -37,7 +37,6 @@ proxy_cache_key $uri$arg_page;
 proxy_cache_methods POST;
 proxy_cache_lock_timeout 20ms;
 proxy_cache_background_update on;
-proxy_ignore_client_abort on;
 proxy_http_version 1.1;
 log_format cache $upstream_cache_status;
 access_log %%DIR%%/cache.log cache;
@@ -49,7 +48,7 @@ queues_wait o/p/app timeout=2m group_id=\$arg_group;
 location /buffered { $pass }
 location /unbuffered { $pass proxy_request_buffering off; }
 location /redirect { $pass }
-location /outside/off { $pass queues_wait off; }
+location /outside/off { $pass queues_wait off; proxy_ignore_client_abort on; }
 location /outside/other { $pass queues_wait o/p/other timeout=2m; }
 location /page/locked { $pass proxy_cache cache; proxy_cache_lock on; }
 location /page/stale { $pass proxy_cache cache; proxy_cache_use_stale updating; }
@@ -61,7 +60,7 @@ if ($ENV{SOAK_GATE_MODULE}) {
 
     $nodes[1]->quit;
     $nodes[1]->configure(module => $ENV{SOAK_GATE_MODULE});
-    $site->configure(1)->start;
+    $site->configure(1, http => "$http proxy_ignore_client_abort on;")->start;
     $site->await_open;
 }
 

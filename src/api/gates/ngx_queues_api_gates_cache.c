@@ -157,7 +157,8 @@ ngx_queues_gate_start_update(ngx_http_request_t *sr)
 
     gated = ngx_queues_gate_request(r);
 
-    if (gated->cache.update == sr && gated->cache.conf->ignore_client_abort
+    if (gated->cache.update == sr
+        && (!gated->conf->cancels || gated->cache.conf->ignore_client_abort)
         && r->http_state == NGX_HTTP_WRITING_REQUEST_STATE
         && !r->done && !r->post_action)
     {

@@ -62,8 +62,11 @@ static const ngx_queues_param_t  ngx_queues_wait_params[] = {
     { "bypass", ngx_queues_param_complex,
       ngx_queues_param_field(ngx_queues_wait_conf_t, bypass) },
     { "event_streams", ngx_queues_param_word,
-      ngx_queues_param_field(ngx_queues_wait_conf_t, releases_event_streams),
+      ngx_queues_param_field(ngx_queues_wait_conf_t, event_streams),
       .words = (const char *const []) { "hold", "release", NULL } },
+    { "client_abort", ngx_queues_param_word,
+      ngx_queues_param_field(ngx_queues_wait_conf_t, cancels),
+      .words = (const char *const []) { "ignore", "cancel", NULL } },
     { .name = NULL }
 };
 
@@ -179,6 +182,7 @@ ngx_queues_gate_set_wait(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
     qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
 
     wait->timeout = 30000;
+    wait->event_streams = NGX_QUEUES_GATE_STREAMS_BY_METHOD;
     wait->file = cf->conf_file->file.name.data;
     wait->line = cf->conf_file->line;
     wait->next = qmcf->waits;

@@ -4,6 +4,7 @@ REQUEST is JSON with "headers" (pairs, the pseudo-headers first) and "body".
 The response is printed as JSON. SIGUSR1 cancels the request as Firefox does,
 and so does "cancel" from the start. When the server has confirmed that,
 "cancelled" is printed. The connection then stays open until SIGTERM.
+With "report_data", "data" is printed whenever a part of the body arrives.
 """
 
 import asyncio
@@ -33,10 +34,13 @@ class Client(QuicConnectionProtocol):
                 self.response["status"] = int(dict(part.headers)[b":status"])
             elif isinstance(part, DataReceived):
                 self.response["body"] += part.data.decode()
+                if self.report_data:
+                    print("data", flush=True)
             if part.stream_ended:
                 self.ended.set()
 
-    def send(self, headers, body=None, cancel=False):
+    def send(self, headers, body=None, cancel=False, report_data=False):
+        self.report_data = report_data
         self.stream = self._quic.get_next_available_stream_id()
         encoded = [(name.encode(), value.encode()) for name, value in headers]
         self.http.send_headers(self.stream, encoded, end_stream=body is None)
