@@ -17,6 +17,25 @@
 #include "ngx_queues_api_gates.h"
 
 
+/* An application that hangs must show before its requests time out. */
+
+static void
+ngx_queues_gate_notice_departure(ngx_http_request_t *r)
+{
+    ngx_connection_t *c = r->connection;
+    ngx_queues_gate_request_t *gated = ngx_queues_gate_request(r);
+
+    if (!r->header_sent && ngx_queues_gate_is_running(gated)
+        && (c->error || c->read->pending_eof))
+    {
+        r->read_event_handler = ngx_http_block_reading;
+        ngx_queues_gate_count_departure(gated);
+    }
+
+    ngx_http_block_reading(r);
+}
+
+
 static ngx_int_t
 ngx_queues_gate_suspend_check(ngx_http_request_t *r)
 {
@@ -25,7 +44,7 @@ ngx_queues_gate_suspend_check(ngx_http_request_t *r)
 
     state->check = r->read_event_handler;
 
-    r->read_event_handler = ngx_http_block_reading;
+    r->read_event_handler = ngx_queues_gate_notice_departure;
     r->write_event_handler = ngx_http_request_empty_handler;
 
     /* "keepalive ... local" finds its connections by the address of u->conf */
@@ -94,7 +113,7 @@ ngx_queues_gate_abort_cover_upload(ngx_queues_gate_request_t *gated)
     /* the upload has already ended */
 
     if (r->read_event_handler == state->check) {
-        r->read_event_handler = ngx_http_block_reading;
+        r->read_event_handler = ngx_queues_gate_notice_departure;
     }
 }
 

@@ -206,6 +206,7 @@ ngx_queues_gate_enter(ngx_queues_gate_request_t *gated)
     gated->backoff = 0;
     gated->rejected = 0;
     gated->lacks_resources = 0;
+    gated->departure_counted = 0;
     gated->uncounted = 1;
 
     ngx_queues_ticket_enter(&gated->ticket, conf->gate, &gated->group);

@@ -138,6 +138,22 @@ ngx_queues_gate_count(ngx_queues_gate_request_t *gated,
 
 
 void
+ngx_queues_gate_count_departure(ngx_queues_gate_request_t *gated)
+{
+    ngx_http_upstream_t *u = gated->request->upstream;
+
+    if (!gated->departure_counted && u && u->state
+        && ngx_current_msec - u->start_time >= NGX_QUEUES_GATE_PATIENCE)
+    {
+        gated->departure_counted = 1;
+
+        ngx_queues_gate_count(gated, NGX_QUEUES_TRAFFIC_APPLICATION,
+                         "the client left before the application responded", 0);
+    }
+}
+
+
+void
 ngx_queues_gate_count_traffic(ngx_queues_gate_request_t *gated)
 {
     ngx_http_upstream_t *u = gated->request->upstream;
@@ -167,15 +183,12 @@ ngx_queues_gate_count_traffic(ngx_queues_gate_request_t *gated)
 
     status = (u && u->state) ? u->state->status : 0;
 
-    if (status) {
+    if (status == 0) {
+        ngx_queues_gate_count_departure(gated);
+
+    } else if (!gated->departure_counted) {
         ngx_queues_gate_count(gated, NGX_QUEUES_TRAFFIC_APPLICATION,
                               status >= NGX_HTTP_INTERNAL_SERVER_ERROR
                               ? "the upstream status was %ui" : NULL, status);
-
-    } else if (u && u->state
-               && ngx_current_msec - u->start_time >= NGX_QUEUES_GATE_PATIENCE)
-    {
-        ngx_queues_gate_count(gated, NGX_QUEUES_TRAFFIC_APPLICATION,
-                         "the client left before the application responded", 0);
     }
 }
