@@ -319,7 +319,7 @@ sub nginx {
 
         for my $context (split / /, $said{$name}{contexts}) {
             if ($said{$name}{contexts} eq 'location') {
-                push @locations, "location /$name/ { $line }";
+                push @locations, "location /$name/ { internal; $line }";
 
             } else {
                 $in{$context} .= "$line\n";

@@ -1,23 +1,26 @@
 #!/usr/bin/perl
 
 # Under the README's site, Express and Gunicorn keep the gate's limit while clients
-# give up, and open event streams block no page.
+# give up, open event streams block no page, and a crash in a response is retried.
 
 use strict;
 use warnings;
 
+use Digest::SHA 'hmac_sha256_hex';
 use IO::Socket::INET;
 use Test::More;
 
 use NgxQueues::Client;
 use NgxQueues::Docs 'block';
-use NgxQueues::Process qw/free_port slurp spawn spurt stop temp_dir/;
+use NgxQueues::Process qw/free_port reap slurp spawn spurt stop temp_dir/;
+use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::SteppedApp;
 use NgxQueues::Toolchains 'python_env';
 use NgxQueues::Wait;
 
 my $LIMIT = 8;
+my $SECRET = 'whsec_' . 's' x 32;
 
 my $top = $NgxQueues::Process::top;
 my $apps = "$top/t/interop/gate_servers";
@@ -29,10 +32,13 @@ my %commands = (
 );
 my $site = NgxQueues::Client->new(port => $port, timeout => 120);
 my $server = NgxQueues::Server->new(start => 0, http => block('README.md', qr/^queues_signature/)
-    =~ s/:3000;/:$app_port;/r =~ s/listen \K\d+/127.0.0.1:$port/r =~ s/busy_timeout=5s/timeout=5m/r);
+    =~ s/:3000;/:$app_port;/r =~ s/listen \K\d+/127.0.0.1:$port/r =~ s/busy_timeout=5s/timeout=5m/r
+    =~ s/retry=5s,1m,1h/retry=1s/r);
 
-spurt($server->dir . '/stripe.secret', 'whsec_' . 's' x 32, oct 600);
+spurt($server->dir . '/stripe.secret', $SECRET, oct 600);
 $server->start;
+
+my $inbox = NgxQueues::Queue->existing($server, 'acme/shop', 'inbox');
 
 sub counts_become {
     my ($expected, $name) = @_;
@@ -61,7 +67,8 @@ for my $name (sort keys %commands) {
     my $dir = temp_dir();
     my %env = (DIR => $dir, HOME => $dir, PORT => $app_port, MODULES => "$top/build/client",
                PYTHONDONTWRITEBYTECODE => 1);
-    my $pid = spawn({ out => "$dir/log", env => \%env, death => 'TERM' }, @{ $commands{$name} });
+    my $start = sub { spawn({ out => "$dir/log", env => \%env, death => 'TERM' }, @{ $commands{$name} }) };
+    my $pid = $start->();
 
     is($site->get('/page')->{body}, 'done', "$name starts");
 
@@ -82,6 +89,21 @@ for my $name (sort keys %commands) {
     spurt("$dir/release", '');
     counts_become('0 0', 'the slots are free when it has finished');
     close $_ for @streams;
+
+    my $time = time;
+
+    is($site->post('/webhooks', '{}', headers => {
+        'Stripe-Signature' => "t=$time,v1=" . hmac_sha256_hex("$time.{}", $SECRET) })->{status},
+       202, 'a webhook is stored');
+
+    # Gunicorn replaces its own worker.
+    if ($name eq 'Express') {
+        reap($pid, 20);
+        $pid = $start->();
+    }
+
+    wait_for { $inbox->counts eq '0 0 0' } 60;
+    is(slurp("$dir/attempts"), '++', 'and retried after a crash in the response');
     stop($pid, 'TERM', 20);
 }
 

@@ -16,7 +16,21 @@ def events():
     await_release()
 
 
+def webhook():
+    is_first = not os.path.exists(f"{DIR}/attempts")
+    with open(f"{DIR}/attempts", "a") as attempts:
+        attempts.write("+")
+    yield b"working"
+    if is_first:
+        os._exit(1)
+
+
 def wsgi(environ, start_response):
+    if environ["PATH_INFO"] == "/webhooks":
+        environ["wsgi.input"].read()
+        start_response("200 OK", [])
+        return webhook()
+
     if environ["PATH_INFO"] == "/events":
         start_response("200 OK", [("Content-Type", "text/event-stream"),
                                   ("X-Accel-Buffering", "no")])
