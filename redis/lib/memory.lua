@@ -212,12 +212,13 @@ function Memory.free_memory(share, by_copy, exempt)
 end
 
 
--- Whether stored data takes more than a share of maxmemory, in a Redis without a cache.
+-- Whether stored data takes more than a share of maxmemory, and no cache has made room yet.
 function Memory.is_above(share)
     local info = try('INFO', 'memory')
     local limit = read_policy(info)
 
-    return cache_share == 0 and limit > 0 and (stored_bytes(info) or 0) > limit * share
+    return limit and limit > 0 and (stored_bytes(info) or 0) > limit * share
+           and (cache_share == 0 or not has_evicted(Context.now()))
 end
 
 

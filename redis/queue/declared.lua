@@ -4,13 +4,18 @@
 -- Each is a field of the queue's settings hash: "dq:FIELD" for the queue, and
 -- "ds:FIELD" for its push subscription.  It counts only while the setting has that
 -- value, so a change through any API ends it.
+--
+-- The field dk marks a queue whose retention has been checked: see raise_retention().
 
 local Declared = ...
 local Keys, Records = require('queue.keys'), require('queue.records')
+local Queue = require('queue.queue')
 local call, match = redis.call, string.match
 
 -- The parts that nginx.conf sets: a rate without its burst, and a retry policy's delays.
 local DECLARED_PART = { rl = '^%d*,?%d*', rp = '^%S*' }
+
+local SHORT_DEFAULT = '345600'      -- seconds
 
 
 -- Returns false if the setting is absent or has its default.
@@ -27,6 +32,17 @@ local function custom_value(key, setting)
 end
 
 
+-- A queue can be stored with the default of an archive, of SQS or of an earlier release.
+-- It gets its declaration's default only once, so that a later choice of 4 days lasts.
+local function raise_retention(queue, setting)
+    if setting.initial ~= SHORT_DEFAULT and call('HSETNX', queue.settings, 'dk', '1') == 1
+        and not setting.is_declared and call('HGET', queue.settings, 'ret') == SHORT_DEFAULT
+    then
+        Queue.queue_update(queue.root, { 'q' .. queue.q, 'ret', setting.initial })
+    end
+end
+
+
 -- queue_declared: records the settings that a declaration has just applied, and
 -- returns the indexes of the others that still have a recorded value.
 -- Errors: NOQUEUE.
@@ -37,6 +53,10 @@ Declared.queue_declared = Records.with_plan(function(root, args, queue)
     local removed = {}
 
     for _, setting in ipairs(args.settings) do
+        if setting.field == 'ret' then
+            raise_retention(queue, setting)
+        end
+
         local field = 'd' .. setting.owner .. ':' .. setting.field
         local recorded = call('HGET', queue.settings, field)
         local value = (recorded or setting.is_declared)

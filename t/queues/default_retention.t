@@ -148,24 +148,45 @@ subtest 'default queues' => sub {
     is(days('retried_copies'), 400, 'but not copies that are work');
 };
 
+sub declare {
+    my ($directives) = @_;
+
+    $server->configure(server => 'location = /in { queues_enqueue o/p/four copy=copies; }',
+                       http => $options{http} . $directives);
+
+    return $server->reload(drained => 30);
+}
+
+# Redis records it in the last step of applying a declaration.
+
+sub recorded_backlog {
+    my ($name) = @_;
+    my $id = existing($name)->is('queue') =~ s/^que_//r;
+
+    return $server->redis->command(HGET => "ngxq:{o/p}:q:$id", 'dq:mx') // 0;
+}
+
 subtest 'a stored queue that nginx.conf declares' => sub {
     my %stored = (four => 4, five => 5, explicit => 4, copies => 4, implied => 4);
 
     create(name => $_, retentionSeconds => $stored{$_} * $DAY) for keys %stored;
-    $server->configure(server => 'location = /in { queues_enqueue o/p/four copy=copies; }',
-                       http => $options{http} . <<'END');
+    declare(<<'END');
 queues_queue o/p/four max_backlog=1 dead_letter=implied max_receives=1;
 queues_queue o/p/five max_backlog=1;
 queues_queue o/p/explicit max_backlog=1 retention=4d;
 queues_queue o/p/copies max_backlog=1;
 queues_queue o/p/plain max_backlog=1 dead_letter=plain-dead max_receives=1;
 END
-    $server->reload(drained => 30);
 
-    wait_for { !grep { !existing($_)->is('maxBacklog') } qw/four five explicit copies plain/ };
+    wait_for { !grep { !recorded_backlog($_) } qw/four five explicit copies plain/ };
     is_deeply({ map { $_ => days($_) } keys %stored }, { %stored, four => 400 },
               'only 4 days that nothing has chosen are raised');
     ok(existing('plain')->is('deadLettersOnExpiry'), 'dead_letter= ends the expiry of SQS');
+
+    expect($server->client->patch(existing('four')->path, { retentionSeconds => 4 * $DAY }), 200);
+    declare('queues_queue o/p/four max_backlog=2; queues_queue o/p/copies;');
+    wait_for { recorded_backlog('four') == 2 };
+    is(days('four'), 4, 'a later choice of 4 days outlasts a reload');
 };
 
 $node->finish;

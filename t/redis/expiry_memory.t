@@ -22,7 +22,7 @@ my $DAY = 86_400;
 my $COUNT = 10_000;
 my $dir = temp_dir() . '/backlog';
 my $server = NgxQueues::Server->new(redis => { clock => 1 }, log_level => 'warn',
-    http => 'queues_queue other/p/inbox; queues_project_limit small/* memory=1m;'
+    http => 'queues_queue other/p/inbox;'
             . directives($dir) =~ s{o/p }{o/disk }r,
     server => 'location = /hook { queues_auth off; queues_enqueue other/p/inbox; }');
 my $redis = $server->redis->client;
@@ -35,8 +35,8 @@ sub visible { my ($queue) = @_; return expect($queue->get(''), 200)->{counts}{vi
 
 sub pair {
     my (%settings) = @_;
-    my @common = ($server, map { $_ => $settings{$_} } grep { $settings{$_} } qw/project kind/);
-    my $dead = NgxQueues::Queue->new(@common, $settings{name} ? (name => "$settings{name}-dead") : ());
+    my $dead = NgxQueues::Queue->new($server, kind => $settings{kind} // 'standard',
+                                     $settings{name} ? (name => "$settings{name}-dead") : ());
 
     return NgxQueues::Queue->new($server, %settings,
         redrivePolicy => { deadLetterQueueId => $dead->name, maxReceiveCount => 5 }), $dead;
@@ -51,6 +51,10 @@ sub send_batch {
     } } 1 .. 100 ] });
 }
 
+# In a tiny Redis, its buffers alone would exceed the 2% between expiry's limit and the reserve.
+
+$redis->call(SETRANGE => 'ballast', 16 << 20, 'x');
+
 for my $kind (qw/standard fifo/) {
     subtest "a $kind backlog expires" => sub {
         my ($queue, $dead) = pair(kind => $kind, retentionSeconds => $DAY);
@@ -59,7 +63,7 @@ for my $kind (qw/standard fifo/) {
         $server->redis->advance(3600);          # deduplication ids end
         visible($queue);
 
-        my $limit = used() / 0.86;
+        my $limit = used() / 0.875;
 
         set_maxmemory($limit);
         $server->redis->advance($DAY);
@@ -99,7 +103,12 @@ subtest 'a job that waits for room keeps its key' => sub {
 
     $redis->call(qw/CONFIG SET maxmemory-policy volatile-lru/);
     $server->redis->advance(10);
-    is($queue->counts . ', ' . $dead->counts, '0 0 0, 1 0 0', 'beside a cache, it moves');
+    is($queue->counts, '1 0 0', 'a volatile policy alone makes no room');
+
+    $redis->call(SETEX => "cache$_", 86_400_000, 'x' x 1000) for 1 .. 3000;
+    $server->redis->advance(10);
+    is($queue->counts . ', ' . $dead->counts, '0 0 0, 1 0 0', 'beside a cache that Redis evicts, it moves');
+    $redis->call(DEL => map { "cache$_" } 1 .. 3000);
     $redis->call(qw/CONFIG SET maxmemory-policy noeviction maxmemory 0/);
 };
 
@@ -122,25 +131,38 @@ subtest 'messages that wait for room keep their files' => sub {
     is(labels(consume_all($dead)), 'a2', 'with its body');
 };
 
+unlike($server->error_log, qr/damage/, 'no damage is reported');
+$server->finish(allow => [qr/Redis is full|OOM|memory_high/]);
+
+# queuectl computes an age by its own clock, so Redis's starts 8 days behind.
+
+sub frees {
+    my ($kind, @arguments) = @_;
+
+    $server = NgxQueues::Server->new(redis => { clock => 1 }, http => 'queues_project_limit o/p memory=1m;');
+    $redis = $server->redis->client;
+    $server->redis->advance(-8 * $DAY);
+
+    my %queues = map { $_->name => $_ } pair(name => 'orders', kind => $kind);
+    my $queue = $queues{ $arguments[2] };
+    my $has_scheduled = $kind ne 'fifo';
+
+    $queue->send({ body => 'reminder', delaySeconds => 30 * $DAY }) if $has_scheduled;
+    ok(wait_for(sub { send_batch($queue, 500)->{status} == 429 }, 60), 'sends are rejected');
+    $server->redis->advance(8 * $DAY);
+    set_maxmemory(used() - 100_000);
+    NgxQueues::Cli->new(server => $server)->ok(@arguments);
+    is($queue->counts, '0 0 ' . ($has_scheduled && $arguments[1] ne 'purge' ? 1 : 0),
+       'only a purge deletes a scheduled job');
+    ok(wait_for { send_batch($queue, 1)->{status} == 201 }, 'sends work again');
+
+    return $server->finish(allow => [qr/Redis is full|OOM|memory_high/]);
+}
+
 for my $command (split /\n/, block('docs/operate/memory.md', qr/queues purge/)) {
     my (undef, @arguments) = split ' ', $command =~ s/#.*//r;
 
-    subtest "a full project in a full Redis: @arguments" => sub {
-        my $project = 'small/p' . $serial++;
-        my %queues = map { $_->name => $_ } pair(project => $project, name => 'orders'),
-                     NgxQueues::Queue->new($server, project => $project, name => 'events');
-        my $queue = $queues{ $arguments[2] };
-
-        ok(wait_for(sub { send_batch($queue, 500)->{status} == 429 }, 60), 'sends are rejected');
-        $server->redis->advance(8 * $DAY);
-        set_maxmemory(used() - 100_000);
-        NgxQueues::Cli->new(server => $server, project => $project)->ok(@arguments);
-        ok(wait_for { $queue->post('/messages', { body => 'a' })->{status} == 201 },
-           'the command makes room');
-        set_maxmemory(0);
-    };
+    subtest "a full project in a full Redis, $_: @arguments" => \&frees, $_, @arguments for qw/standard fifo/;
 }
 
-unlike($server->error_log, qr/damage/, 'no damage is reported');
-$server->finish(allow => [qr/Redis is full|OOM|memory_high/]);
 done_testing;
