@@ -375,7 +375,8 @@ ngx_queues_auth_log_ignored_words(ngx_queues_auth_principal_t *principal,
             ngx_log_error(NGX_LOG_ERR, log, 0,
                           "JWT role \"%s\" is ignored, because it names no "
                           "project and %s: issue "
-                          "\"%V@ORGANIZATION/PROJECT/*\" instead",
+                          "\"%V@ORGANIZATION/PROJECT/*\" instead, in the roles "
+                          "claim",
                           w->name, reason, &w->permissions);
         }
     }

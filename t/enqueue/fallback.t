@@ -34,6 +34,7 @@ my %denials = (
     recursive => [503, "$open limit_req zone=once; recursive_error_pages on;"],
     nested => [503, "$open limit_req zone=once; if (\$host) { $proxy }"],
     inherited_key => [503, "$pages location /inherited_key { $enqueue limit_req zone=once; }"],
+    behind_uri => [403, "$enqueue deny all; error_page 403 /chain;"],
     inherited_deny => [403, "$pages location /inherited_deny { $enqueue deny all; }"],
     inherited_verify => [503, "$pages queues_auth off; location /inherited_verify {
         queues_enqueue acme/shop/small verify=hook; limit_req zone=once; }"],
@@ -69,6 +70,7 @@ location /inherit { $pages location /inherit/inner { queues_auth off; $enqueue }
 location /login { $pages location /login { queues_auth off; $enqueue deny all; } }
 location /mirrored { mirror /open; $proxy }
 location = /broken { return 500; }
+location = /chain { try_files /none \@direct; }
 location = /page { $proxy }
 location \@direct { $proxy }
 location \@drop { return 444; }

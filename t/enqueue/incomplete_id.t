@@ -1,4 +1,5 @@
-# A deduplication id with an empty variable or capture is no id.
+# A deduplication id with an empty variable or capture is no id. Nor does the content
+# take its place.
 
 use strict;
 use warnings;
@@ -11,13 +12,13 @@ add_block_preprocessor(sub {
 
     $block->set_value(http_config => <<'END');
 $TEST_NGINX_QUEUES
-queues_queue o/p/q deduplication_window=1h;
-queues_queue o/p/q.fifo;
+queues_queue o/p/q deduplication_window=1h content_deduplication=on;
+queues_queue o/p/q.fifo content_deduplication=on;
 queues_auth off;
 END
     $block->set_value(config => <<'END');
 location = /prefix { queues_enqueue o/p/q deduplication_id=stripe-$arg_id; }
-location = /pair { queues_enqueue o/p/q.fifo group_id=$arg_account$arg_none
+location = /pair { queues_enqueue o/p/q.fifo group_id=$arg_account
                        deduplication_id=$arg_account:$arg_id; }
 location ~ ^/capture/(\w*)$ { queues_enqueue o/p/q deduplication_id=capture-$1; }
 END

@@ -239,6 +239,27 @@ sub check_requests {
         ends_ok($request, "at a later write, a download from $uri", $write);
     }
 
+    # These writes fill no buffer.
+
+    for my $leaves_first (0, 1) {
+        $request = start($client, "GET $path/buffered");
+        leave($request) if $leaves_first;
+        send_header($request, '');
+        $site->gate;
+        leave($request) if !$leaves_first;
+        send_text($request, 'x');
+        ends_ok($request, 'a slow buffered stream');
+    }
+
+    for my $line ($client =~ m{HTTP/2} ? ("GET $path", "POST $path/upload") : ()) {
+        $request = start($client, $line);
+        send_header($request, '');
+        send_text($request, 'x' x 20_000) for 1 .. 4;
+        read_until($request->{socket}, qr/(?:.{32768}){2}/s);
+        leave($request);
+        ends_ok($request, "a download that waits for flow control after $line");
+    }
+
     ends_ok(abandoned($client, "GET $path/cancel"), 'with client_abort=cancel, a request');
     continues_ok(abandoned($client, "GET $path/cancel/ignoring"), "with nginx's directive too, it");
 

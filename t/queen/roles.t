@@ -53,7 +53,7 @@ is ignored
 --- error_code eval: [403, 403]
 --- response_body eval: [('{"error":"Insufficient permissions","code":"forbidden"}') x 2]
 --- error_log
-JWT role "admin" is ignored, because it names no project and "queues_queen_api" serves several projects: issue "queen.*@ORGANIZATION/PROJECT/*" instead
+JWT role "admin" is ignored, because it names no project and "queues_queen_api" serves several projects: issue "queen.*@ORGANIZATION/PROJECT/*" instead, in the roles claim
 --- no_error_log
 [alert]
 
@@ -87,7 +87,7 @@ role "admin"
  ::bearer(roles => ['queues.get@globex/lab/*'], role => 'admin')]
 --- error_code eval: [403, 403]
 --- error_log
-JWT role "admin" is ignored, because it names no project and the token also has a role of the form PERMISSIONS@RESOURCES: issue "queen.*@ORGANIZATION/PROJECT/*" instead
+JWT role "admin" is ignored, because it names no project and the token also has a role of the form PERMISSIONS@RESOURCES: issue "queen.*@ORGANIZATION/PROJECT/*" instead, in the roles claim
 --- no_error_log
 [alert]
 

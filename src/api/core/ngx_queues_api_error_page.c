@@ -35,7 +35,7 @@ static ngx_int_t ngx_queues_api_error_page_record(ngx_http_request_t *r,
 static ngx_uint_t ngx_queues_api_error_page_routes(ngx_http_request_t *r,
     ngx_uint_t status);
 static ngx_uint_t ngx_queues_api_fallback_barred(ngx_http_request_t *r,
-    ngx_uint_t status);
+    ngx_uint_t status, ngx_uint_t named);
 static ngx_uint_t ngx_queues_api_in_access_checks(
     ngx_http_phase_handler_t *phase);
 static void ngx_queues_api_rejection_cleanup(void *data);
@@ -140,7 +140,7 @@ ngx_queues_api_error_page_record(ngx_http_request_t *r, ngx_uint_t status,
         return NGX_OK;
     }
 
-    barred = named && ngx_queues_api_fallback_barred(r, status);
+    barred = ngx_queues_api_fallback_barred(r, status, named);
     rejection = ngx_queues_api_rejection(r);
 
     if (rejection) {
@@ -235,19 +235,21 @@ ngx_queues_api_error_page_routes(ngx_http_request_t *r, ngx_uint_t status)
 /*
  * A fallback for 503 would also catch limit_req, and one for 413 would get a
  * request whose body nginx has discarded before any access check.  Any named
- * location, also of an inherited page, would skip the check of a credential or
- * a signature.
+ * location, also of an inherited page or behind a page's URI, would skip the
+ * check of a credential or a signature.
  */
 
 static ngx_uint_t
-ngx_queues_api_fallback_barred(ngx_http_request_t *r, ngx_uint_t status)
+ngx_queues_api_fallback_barred(ngx_http_request_t *r, ngx_uint_t status,
+    ngx_uint_t named)
 {
     ngx_queues_conf_loc_t      *qlcf;
     ngx_http_core_main_conf_t  *cmcf;
 
     qlcf = ngx_http_get_module_loc_conf(r, ngx_queues_module);
 
-    if (!(qlcf->fallback || (qlcf->enqueue && (qlcf->auth || qlcf->keyless)))
+    if (!((named && qlcf->fallback)
+          || (qlcf->enqueue && (qlcf->auth || qlcf->keyless)))
         || (r->upstream && qlcf->api == NULL)
         || ngx_queues_api_error_page_routes(r, status))
     {
@@ -267,11 +269,13 @@ ngx_queues_api_fallback_barred(ngx_http_request_t *r, ngx_uint_t status)
 ngx_int_t
 ngx_queues_api_fallback_guard(ngx_http_request_t *r)
 {
+    ngx_http_core_loc_conf_t    *clcf;
     ngx_queues_api_rejection_t  *rejection;
 
+    clcf = ngx_http_get_module_loc_conf(r, ngx_http_core_module);
     rejection = ngx_queues_api_rejection(r);
 
-    if (rejection == NULL || !rejection->barred) {
+    if (rejection == NULL || !rejection->barred || !clcf->named) {
         return NGX_DECLINED;
     }
 

@@ -5,6 +5,9 @@
 #include "../core/ngx_queues_api_sends.h"
 
 
+#define NGX_QUEUES_API_TOKEN_LEN                                              \
+    (sizeof(NGX_QUEUES_STORE_OVER_CONTENT) + NGX_QUEUES_BASE_UUID_LEN)
+
 /* how a request waits for a declared queue to be created */
 #define NGX_QUEUES_API_ENQUEUE_PAUSE    50      /* ms */
 #define NGX_QUEUES_API_ENQUEUE_RETRIES  10
@@ -78,13 +81,43 @@ ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op)
 }
 
 
+/*
+ * Gives a message without an id a random token, which a queue uses unless it
+ * deduplicates by content.  If the location has "deduplication_id=", the content
+ * does not identify the event, so the token replaces that too.
+ */
+
+static ngx_int_t
+ngx_queues_api_enqueue_make_unique(ngx_queues_api_enqueuing_t *ctx,
+    ngx_queues_store_send_t *message, u_char *buf)
+{
+    u_char  *uuid, *end;
+
+    uuid = ctx->fifo ? buf : ngx_sprintf(buf, NGX_QUEUES_STORE_OVER_CONTENT);
+    end = uuid + NGX_QUEUES_BASE_UUID_LEN;
+
+    if (ngx_queues_store_new_id(NULL, uuid) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    message->token = (ngx_str_t) { end - buf, buf };
+
+    if (ctx->conf->deduplication) {
+        ngx_memcpy(message->hash, end - sizeof(message->hash),
+                   sizeof(message->hash));
+    }
+
+    return NGX_OK;
+}
+
+
 static void
 ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
 {
     ngx_queues_api_enqueuing_t *ctx = api->data;
     ngx_queues_api_declared_t *archive = ctx->conf->archive;
 
-    u_char                      token[NGX_QUEUES_BASE_UUID_LEN];
+    u_char                      token[NGX_QUEUES_API_TOKEN_LEN];
     ngx_int_t                   rc;
     ngx_queues_store_send_t     message = ctx->message;
     ngx_queues_store_sending_t  send = {
@@ -111,16 +144,12 @@ ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
         }
     }
 
-    /* a FIFO queue uses the token unless it deduplicates by content */
-
-    if (ctx->fifo && message.id.len == 0) {
-        message.token = (ngx_str_t) { sizeof(token), token };
-
-        if (ngx_queues_store_new_id(NULL, token) != NGX_OK) {
-            ngx_queues_api_enqueue_report(api, "no deduplication id could be "
-                                               "generated");
-            return;
-        }
+    if (message.id.len == 0 && (ctx->fifo || ctx->conf->deduplication)
+        && ngx_queues_api_enqueue_make_unique(ctx, &message, token) != NGX_OK)
+    {
+        ngx_queues_api_enqueue_report(api, "no deduplication id could be "
+                                           "generated");
+        return;
     }
 
     rc = ctx->conf->spool

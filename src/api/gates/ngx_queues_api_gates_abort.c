@@ -17,7 +17,26 @@
 #include "ngx_queues_api_gates.h"
 
 
-/* An application that hangs must show before its requests time out. */
+/* Makes the application's next write end a response that has begun. */
+
+static void
+ngx_queues_gate_abandon_response(ngx_http_request_t *r)
+{
+    ngx_http_upstream_t *u = r->upstream;
+
+    /* nginx would notice nothing until it has filled two buffers */
+
+    if (u->buffering) {
+        u->pipe->downstream_error = 1;
+    }
+
+    /* output that waits for HTTP/2's flow control gets no event of its own */
+
+    if (r->connection->error && (!u->buffering || u->pipe->busy)) {
+        ngx_post_event(r->connection->write, &ngx_posted_events);
+    }
+}
+
 
 static void
 ngx_queues_gate_notice_departure(ngx_http_request_t *r)
@@ -25,11 +44,17 @@ ngx_queues_gate_notice_departure(ngx_http_request_t *r)
     ngx_connection_t *c = r->connection;
     ngx_queues_gate_request_t *gated = ngx_queues_gate_request(r);
 
-    if (!r->header_sent && ngx_queues_gate_is_running(gated)
-        && (c->error || c->read->pending_eof))
+    if (ngx_queues_gate_is_running(gated) && (c->error || c->read->pending_eof))
     {
         r->read_event_handler = ngx_http_block_reading;
-        ngx_queues_gate_count_departure(gated);
+
+        if (r->header_sent) {
+            ngx_queues_gate_abandon_response(r);
+
+        } else {
+            /* an application that hangs must show before its requests time out */
+            ngx_queues_gate_count_departure(gated);
+        }
     }
 
     ngx_http_block_reading(r);
@@ -174,6 +199,25 @@ ngx_queues_gate_abort_resume_check(ngx_queues_gate_request_t *gated)
     r->read_event_handler = check;
 
     return NGX_OK;
+}
+
+
+void
+ngx_queues_gate_abort_watch_response(ngx_queues_gate_request_t *gated)
+{
+    ngx_http_request_t *r = gated->request;
+
+    if (gated->abort.check && ngx_queues_gate_is_running(gated)
+        && !r->reading_body && !r->discard_body)
+    {
+        r->read_event_handler = ngx_queues_gate_notice_departure;
+
+        /* the client may have left before the header */
+
+        if (r->connection->error || r->connection->read->pending_eof) {
+            ngx_post_event(r->connection->read, &ngx_posted_events);
+        }
+    }
 }
 
 

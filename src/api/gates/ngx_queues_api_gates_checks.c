@@ -151,7 +151,8 @@ ngx_queues_gate_check_wait(ngx_conf_t *cf, ngx_queues_wait_conf_t *wait)
         return ngx_queues_conf_error(cf,
                       "\"queues_wait %V\" in %s:%ui has no effect: move it "
                       "to the location that has \"proxy_pass\" or another "
-                      "\"*_pass\"", &wait->path, wait->file, wait->line);
+                      "\"*_pass\", or remove it", &wait->path, wait->file,
+                      wait->line);
     }
 
     if (wait->in_push_target) {

@@ -367,8 +367,9 @@ ngx_queues_push_location_check_framing(ngx_queues_push_attempt_t *a)
                   ? "set \"fastcgi_keep_conn on\", and leave "
                     "\"fastcgi_buffering\" on"
                   : ngx_queues_text_starts(&u->schema, "http")
-                  ? "set \"proxy_http_version 1.1\", and have the application "
-                    "send Content-Length or chunked encoding"
+                  ? "have the application send Content-Length or chunked "
+                    "encoding; a \"try_files\" fallback also needs "
+                    "\"proxy_http_version 1.1\""
                   : "have the application send Content-Length");
 }
 

@@ -185,6 +185,9 @@ sub check_views {
                 $view->{retentionSeconds} = 400 * 86_400 if ($view->{retentionSeconds} // 0) == 4 * 86_400;
             }
 
+            # An unset onExpiry has another effect in 0.11.0. t/compat/retention.t checks that.
+            delete $view->{deadLettersOnExpiry} if $view->{redrivePolicy} && !$view->{redrivePolicy}{onExpiry};
+
             # no_workers appears if a round takes a minute, and a message can have an age.
             for my $problems ($view->{problems} // ()) {
                 @$problems = grep { $_->{code} ne 'no_workers' } @$problems;
