@@ -31,7 +31,7 @@ my %port = (3000 => $app->port, 8000 => free_port());
 
 my $server = NgxQueues::Server->new(
     redis => { clock => NgxQueues::Clock->new(stopped_at => time + 3600) },
-    http => inbox_conf() =~ s/:(3000|8000)\b/:$port{$1}/gr . <<"END",
+    http => inbox_conf() =~ s/:(3000|8000)\b/:$port{$1}/gr =~ s{queues_queue \S+/inbox\K}{ retention=14d}r . <<"END",
 queues_signature hub github secret_file=$secret;
 queues_queue acme/shop/signed visibility_timeout=1m retry=off;
 queues_queue acme/shop/archive;

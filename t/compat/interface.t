@@ -8,6 +8,7 @@ use warnings;
 
 use File::Find 'find';
 use List::Util 'uniq';
+use JSON::PP ();
 use Test::More;
 
 use NgxQueues::Process qw/slurp spurt temp_dir/;
@@ -282,6 +283,13 @@ my $volatile = qr/(?:^id|Ids?|_id|At|Time|andle|Secret|AgeSeconds|estMessage|Tim
 for my $gate (map { @{ $expected->{$_} } } grep { /^gates / } @script) {
     delete $_->{message} for @{ $gate->{problems} // [] };
     delete $gate->{counts}{incomplete} if $gate->{counts};
+}
+
+# docs/upgrading.md has the new defaults of the retention and of onExpiry.
+
+for my $queue (grep { ref eq 'HASH' } map { @$_ } values %$expected) {
+    $queue->{retentionSeconds} = 400 * 86_400 if $queue->{queueId} && ($queue->{retentionSeconds} // 0) == 4 * 86_400;
+    $queue->{deadLettersOnExpiry} = JSON::PP::true if $queue->{redrivePolicy} && !$queue->{redrivePolicy}{onExpiry};
 }
 
 for my $version (qw/release current/) {

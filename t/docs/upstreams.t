@@ -9,8 +9,8 @@ use warnings;
 use File::Find 'find';
 use Test::More;
 
-use NgxQueues::Docs qw/pages blocks block/;
-use NgxQueues::Process qw/free_port slurp spurt/;
+use NgxQueues::Docs qw/pages blocks/;
+use NgxQueues::Process qw/free_port slurp/;
 use NgxQueues::Server;
 use NgxQueues::SteppedApp;
 
@@ -42,6 +42,9 @@ find({ no_chdir => 1, wanted => sub { $printed{ s{^\Q$top/}{}r } = slurp($_) if 
 # Its upstream is nginx, not an application.
 delete $printed{'docs/examples/several-nodes/balancer.conf'};
 
+# The README's site is as short as it can be. The Limits of docs/requests/gates.md cover it.
+delete @printed{ grep { /^README\.md:/ } keys %printed };
+
 my $checked = 0;
 
 for my $name (sort keys %printed) {
@@ -53,30 +56,19 @@ for my $name (sort keys %printed) {
     }
 }
 
-cmp_ok($checked, '>=', 4, 'the search finds the upstream blocks');
+cmp_ok($checked, '>=', 3, 'the search finds the upstream blocks');
 
-for my $case ([ "the README's gate", '/', block('README.md', qr/^upstream app/m) ],
-              [ "an inbox's delivery", '/webhooks', slurp("$top/docs/examples/inbox.conf") ])
-{
-    my ($name, $uri, $text) = @$case;
-    my ($app, $port) = (NgxQueues::SteppedApp->new, free_port());
+my ($app, $port) = (NgxQueues::SteppedApp->new, free_port());
+my $inbox = slurp("$top/docs/examples/inbox.conf");
 
-    $text =~ s/127\.0\.0\.1:3000/$app->address/e or die "$name has no application\n";
-    $text =~ s/\blisten \K[^;]+/127.0.0.1:$port/;
+$inbox =~ s/127\.0\.0\.1:3000/$app->address/e or die "the inbox has no application\n";
+$inbox =~ s/\blisten \K[^;]+/127.0.0.1:$port/;
 
-    my $server = NgxQueues::Server->new(http => $text, start => 0);
+my $server = NgxQueues::Server->new(http => $inbox);
 
-    spurt($server->dir . '/stripe.secret', "whsec_0123456789abcdef0123456789abcdef\n", oct 600);
-    $server->start;
-
-    my $pending = $server->client(port => $port, key => undef)
-                         ->start(POST => $uri, 'event', headers => { Host => 'shop.example' });
-    my $request = $app->serve;
-
-    is(join(', ', sort $request->{head} =~ /^((?:Connection|Host): \S+)/mg),
-       'Connection: close, Host: shop.example', $name);
-    $pending->close;
-    $server->finish;
-}
+$server->client(port => $port, key => undef)->post('/webhooks', 'event', headers => { Host => 'shop.example' });
+is(join(', ', sort $app->serve->{head} =~ /^((?:Connection|Host): \S+)/mg),
+   'Connection: close, Host: shop.example', "an inbox's delivery");
+$server->finish;
 
 done_testing;

@@ -222,7 +222,7 @@ sub _queue {
                               "q$q");
             return "$root: $q: queue_count: $count" if ref $count ne 'ARRAY';
 
-            ($retrying, undef, $expires_in) = _take_last_counts($count);
+            ($retrying, $expires_in) = _take_last_counts($count);
 
             # later columns lie between the 14 fixed ones and the 11 counts
             splice @$count, 14, -11;
@@ -256,15 +256,18 @@ sub _queue {
 }
 
 
-# Removes the verdict and the three counts before it from a reply of queue_count, and
-# returns those first.
+# Removes the verdict and the last counts from a reply of queue_count.  Returns those of the
+# waiting retries and of the next expiry, which the previous release's library lacks.
 sub _take_last_counts {
     my ($count) = @_;
 
     # The verdict starts with the queue's id.  Its length and the number of settings vary.
-    my ($verdict) = grep { ($count->[$_] // '') eq $count->[0] } 39 .. $#$count;
+    my ($verdict) = grep { ($count->[$_] // '') eq $count->[0] } 39 .. $#$count
+        or return;
+    my $last = NgxQueues::Manifest::function('queue_count')->{reply}[ $verdict - 1 ]{name};
 
-    return $verdict ? splice @$count, $verdict - 3 : ();
+    return $last eq 'expires_in' ? (splice @$count, $verdict - 3)[0, 2]
+                                 : (splice @$count, $verdict - 2)[0];
 }
 
 
@@ -325,8 +328,9 @@ sub _agenda {
                             map { $_ - $c->{oldest} } @$c{qw(began now)};
 
         push @p, "the oldest message is of $age s, and expires in $c->{expires_in} of $ret s"
-            if $c->{count} && ($c->{expires_in} < $ret - $age
-                               || $c->{expires_in} > ($least < $ret ? $ret - $least : 0) + 1);
+            if defined $c->{expires_in}
+               && ($c->{expires_in} < $ret - $age
+                   || $c->{expires_in} > ($least < $ret ? $ret - $least : 0) + 1);
 
         # scheduled messages count from a later time, or not at all
         $least = -1 if $h->{sc} && $h->{sc} =~ s/ .*//r >= $c->{oldest};
@@ -334,8 +338,8 @@ sub _agenda {
             if $c->{count}
                && ($age < $c->{count}[18] || $least > $c->{count}[18] + 1);
 
-    } elsif ($c->{count} && "$c->{count}[18] $c->{expires_in}" ne '-1 -1') {
-        push @p, "no message, but the age $c->{count}[18] and the expiry $c->{expires_in}";
+    } elsif ($c->{count} && ($c->{count}[18] != -1 || ($c->{expires_in} // -1) != -1)) {
+        push @p, "no message, but the age $c->{count}[18] or an expiry";
     }
 
     # REVISIT of maintain.lua, which applies to standard queues
