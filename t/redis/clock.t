@@ -55,8 +55,8 @@ subtest 'messages expire while the clock is 30 days ahead' => sub {
     my $queen = NgxQueues::Queen->new($nodes[1]);
 
     $clock->set(0);
-    NgxQueues::Queue->new($server, name => 'standard')->send('a');
-    NgxQueues::Queue->new($server, name => 'fifo', kind => 'fifo')
+    NgxQueues::Queue->new($server, name => 'standard', retentionSeconds => 86400)->send('a');
+    NgxQueues::Queue->new($server, name => 'fifo', kind => 'fifo', retentionSeconds => 86400)
         ->send({ body => 'a', groupId => 'g', deduplicationId => 'a' });
 
     $pubsub->topic('topic');
