@@ -340,7 +340,7 @@ ngx_queues_api_enqueue_delay(ngx_queues_api_t *api,
 
     if (text.len && ngx_queues_api_parse_delay(&text, delay) != NGX_OK) {
         ngx_queues_api_invalid(api,
-                             "The request's delay must be a time of at most 14 "
+                             "The request's delay must be a time of at most 400 "
                              "days, such as 90 or 2h, or an RFC 3339 "
                              "timestamp.");
         return NGX_DONE;
