@@ -126,8 +126,13 @@ is($problems, '', 'Redis has what it should have');
 
 # the log has a line for each request that failed, and few others
 
-my @lines = grep { /\[error\]/ && !/Redis request failed/ }
+my @errors = grep { /\[error\]/ && !/Redis request failed/ }
     split /\n/, $s->error_log;
+my @lines = grep { /while talking to Redis/ } @errors;
+
+# Each failover can repeat two findings, and each worker can give up on the old replica.
+
+cmp_ok(@errors - @lines, '<=', 12, 'the checks of Redis say little') or diag(join "\n", @errors);
 
 cmp_ok(scalar(@lines), '<', 40, 'the links say little: ' . @lines . ' lines')
     or diag(join "\n", @lines);
