@@ -208,7 +208,7 @@ export async function large(t) {
 }
 
 export async function scheduled(t) {
-  await t.api("POST", "/queues", { name: "reminders" })
+  await t.api("POST", "/queues", { name: "reminders", retentionSeconds: 4 * 86400 })
   const page = await t.inside("#/queues/reminders?state=delayed", { timezoneId: "Asia/Tokyo" })
   const due = Math.floor(Date.now() / 60_000) * 60_000 + 2 * 86400_000
   const local = (time) => new Date(time + 9 * 3600_000).toISOString().slice(0, 16)

@@ -538,7 +538,7 @@ sub history {
     $dead_letters = create('dead', ret => 1_000_000);
     $queue = create('jobs', fg => $groups[0] ne '_' ? 1 : 0, gl => $limit, ret => $retention,
                     pr => priority_of($groups[-1]) ? 1 : 0, fr => $finished_retention,
-                    dlq => $dead_letters, mrc => $MAX_RECEIVES,
+                    dlq => $dead_letters, mrc => $MAX_RECEIVES, oe => 2,
                     rp => $delay_of_policy || '', rl => $tokens ? "$RATE,300,$BURST" : '');
 
     for (1 .. 120) {

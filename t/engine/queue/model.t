@@ -674,10 +674,11 @@ sub run {
         my $is_fair = !$fifo && chance(0.3) ? 1 : 0;    # its due retries are parked
 
         my $q = create($name, kind => $fifo ? 'fifo' : 'standard', vt => 450, fg => $is_fair,
-                       ret => $ret{$name}, dlq => $to && $to->{q},
+                       ret => $ret{$name}, dlq => $to && $to->{q}, se => $mrc % 2,
                        mrc => $to ? $mrc : 0, rp => join ',', @{ $policy // [] });
         $model->queue($name, q => $q, fifo => $fifo, ret => $ret{$name},
-                      dlq => $to, mrc => $mrc, policy => $policy, fair => $is_fair);
+                      dlq => $to, mrc => $mrc, policy => $policy, fair => $is_fair,
+                      follows_sqs => $mrc % 2);
         note_("queue $name $q ret $ret{$name} fair $is_fair policy", @{ $policy // ['none'] },
               $to ? "mrc $mrc to $to->{name}" : '');
     }

@@ -44,7 +44,7 @@ sub pass {
 sub expire {
     my ($self, $q) = @_;
 
-    my $dead_letters = $q->{dlq} && $q->{policy};
+    my $dead_letters = $q->{dlq} && ($q->{policy} || !$q->{follows_sqs});
     my (@left, @expired);
 
     # In a standard queue that dead-letters at expiry, a running attempt may finish.
