@@ -179,6 +179,9 @@ like($cli->run('doctor')->{out}, qr{^error: project_full\n  "o/tiny"}m, 'doctor 
 $server->redis->advance(600);
 unlink "$dir/broken";
 webhook('/inbox', 'right');
+
+# After two minutes of a slow run, that message would raise no_workers.
+$client->post('/v1/organizations/o/projects/p/queues/inbox/purge');
 $client->get('/up');
 $client->post("$pushed/run-now", {});
 $stopped->ack($stopped->receive);
