@@ -35,6 +35,7 @@ my %denials = (
     nested => [503, "$open limit_req zone=once; if (\$host) { $proxy }"],
     inherited_key => [503, "$pages location /inherited_key { $enqueue limit_req zone=once; }"],
     behind_uri => [403, "$enqueue deny all; error_page 403 /chain;"],
+    limited => [403, "$enqueue deny all; error_page 403 = \@limited;"],
     inherited_deny => [403, "$pages location /inherited_deny { $enqueue deny all; }"],
     inherited_verify => [503, "$pages queues_auth off; location /inherited_verify {
         queues_enqueue acme/shop/small verify=hook; limit_req zone=once; }"],
@@ -73,6 +74,7 @@ location = /broken { return 500; }
 location = /chain { try_files /none \@direct; }
 location = /page { $proxy }
 location \@direct { $proxy }
+location \@limited { limit_except GET { allow all; } $proxy }
 location \@drop { return 444; }
 location \@spare { queues_auth off; queues_enqueue acme/shop/spare; }
 END

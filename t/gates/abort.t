@@ -31,6 +31,7 @@ location /$module {
     ${module}_buffering off;
     $pass
     location /$module/buffered { $pass ${module}_buffering on; }
+    location /$module/buffered/ignoring { $pass ${module}_buffering on; ${module}_ignore_client_abort on; }
     location /$module/upload   { $pass ${module}_request_buffering off; }
     location /$module/ignoring { $pass ${module}_ignore_client_abort on; }
     location /$module/cancel   {
@@ -239,16 +240,18 @@ sub check_requests {
         ends_ok($request, "at a later write, a download from $uri", $write);
     }
 
-    # These writes fill no buffer.
+    # These writes fill no buffer. In HTTP/2, the header itself fails if the client has left.
 
-    for my $leaves_first (0, 1) {
+    for my $leaves_first (0, $client =~ m{HTTP/2} ? () : 1) {
         $request = start($client, "GET $path/buffered");
         leave($request) if $leaves_first;
         send_header($request, '');
         $site->gate;
         leave($request) if !$leaves_first;
+        $site->gate;
+        ok(!is_closed($request) && slots(), 'a slow buffered stream continues');
         send_text($request, 'x');
-        ends_ok($request, 'a slow buffered stream');
+        ends_ok($request, 'at its next write, it');
     }
 
     for my $line ($client =~ m{HTTP/2} ? ("GET $path", "POST $path/upload") : ()) {
@@ -290,6 +293,20 @@ sub check_event_streams {
 
     return;
 }
+
+subtest 'a half-closed client gets a body that follows its header' => sub {
+    for my $case ([ '/proxy/buffered', "Content-Length: 10\r\n" ], [ '/proxy/buffered/ignoring', '' ]) {
+        my $request = start('HTTP/1.1', "GET $case->[0]");
+
+        shutdown $request->{socket}, 1;
+        send_header($request, $case->[1]);
+        $site->gate for 1, 2;
+        send_text($request, 'final');
+        close $request->{upstream};
+        like(read_until($request->{socket}, qr/final/), qr/first.*final/s, $case->[0]);
+        $site->logged($request->{uri});
+    }
+};
 
 sub redirect {
     my ($request, $target) = @_;

@@ -275,7 +275,11 @@ ngx_queues_api_fallback_guard(ngx_http_request_t *r)
     clcf = ngx_http_get_module_loc_conf(r, ngx_http_core_module);
     rejection = ngx_queues_api_rejection(r);
 
-    if (rejection == NULL || !rejection->barred || !clcf->named) {
+    /* a "limit_except" block has its location's name, but not "named" */
+
+    if (rejection == NULL || !rejection->barred
+        || !(clcf->named || (clcf->lmt_excpt && clcf->name.data[0] == '@')))
+    {
         return NGX_DECLINED;
     }
 

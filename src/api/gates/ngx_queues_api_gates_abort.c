@@ -17,23 +17,43 @@
 #include "ngx_queues_api_gates.h"
 
 
+static void
+ngx_queues_gate_read_abandoned(ngx_http_request_t *r, ngx_http_upstream_t *u)
+{
+    r->connection->error = 1;
+    u->pipe->downstream_error = 1;
+
+    ngx_queues_gate_request(r)->abort.read_upstream(r, u);
+}
+
+
 /* Makes the application's next write end a response that has begun. */
 
 static void
 ngx_queues_gate_abandon_response(ngx_http_request_t *r)
 {
+    ngx_connection_t *c = r->connection;
     ngx_http_upstream_t *u = r->upstream;
+    ngx_queues_gate_abort_t *state = &ngx_queues_gate_request(r)->abort;
+
+    ngx_uint_t  may_be_read;
+
+    /* a client that has only half-closed its connection looks the same */
+
+    may_be_read = !c->error && (u->headers_in.content_length_n >= 0
+                                || state->conf->ignore_client_abort);
 
     /* nginx would notice nothing until it has filled two buffers */
 
-    if (u->buffering) {
-        u->pipe->downstream_error = 1;
+    if (u->buffering && !may_be_read) {
+        state->read_upstream = u->read_event_handler;
+        u->read_event_handler = ngx_queues_gate_read_abandoned;
     }
 
     /* output that waits for HTTP/2's flow control gets no event of its own */
 
-    if (r->connection->error && (!u->buffering || u->pipe->busy)) {
-        ngx_post_event(r->connection->write, &ngx_posted_events);
+    if (c->error && (!u->buffering || u->pipe->busy)) {
+        ngx_post_event(c->write, &ngx_posted_events);
     }
 }
 
