@@ -328,6 +328,34 @@ ngx_queues_api_enqueue_id(ngx_queues_api_t *api, const char *name,
 }
 
 
+/*
+ * The rest of an incomplete id would be the same for different events, and so
+ * can their content be.  Such a message gets the start of a token instead.
+ */
+
+static ngx_int_t
+ngx_queues_api_enqueue_deduplication(ngx_queues_api_t *api,
+    ngx_http_complex_value_t *value, ngx_queues_store_send_t *message)
+{
+    ngx_str_t  rest;
+
+    if (!ngx_queues_api_enqueue_has_empty_part(api->op->request, value)) {
+        return ngx_queues_api_enqueue_id(api, "deduplication", value, 0,
+                                         &message->id);
+    }
+
+    if (ngx_http_complex_value(api->op->request, value, &rest) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    if (rest.len) {
+        ngx_str_set(&message->token, NGX_QUEUES_STORE_OVER_CONTENT);
+    }
+
+    return NGX_OK;
+}
+
+
 static ngx_int_t
 ngx_queues_api_enqueue_delay(ngx_queues_api_t *api,
     ngx_http_complex_value_t *value, ngx_queues_store_delay_t *delay)
@@ -363,14 +391,9 @@ ngx_queues_api_enqueue_message(ngx_queues_api_t *api,
     rc = ngx_queues_api_enqueue_id(api, "group", conf->group,
                                    fifo && !conf->learns_kind, &message->group);
 
-    /* the rest of an incomplete id would be the same for different events */
-
-    if (rc == NGX_OK && conf->deduplication
-        && !ngx_queues_api_enqueue_has_empty_part(api->op->request,
-                                                  conf->deduplication))
-    {
-        rc = ngx_queues_api_enqueue_id(api, "deduplication",
-                                       conf->deduplication, 0, &message->id);
+    if (rc == NGX_OK && conf->deduplication) {
+        rc = ngx_queues_api_enqueue_deduplication(api, conf->deduplication,
+                                                  message);
     }
 
     if (rc == NGX_OK && conf->delay) {

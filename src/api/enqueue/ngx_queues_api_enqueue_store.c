@@ -83,8 +83,8 @@ ngx_queues_api_enqueue_detach(ngx_queues_http_op_t *op)
 
 /*
  * Gives a message without an id a random token, which a queue uses unless it
- * deduplicates by content.  If the location has "deduplication_id=", the content
- * does not identify the event, so the token replaces that too.
+ * deduplicates by content.  If its id was incomplete, the token replaces the
+ * content too.
  */
 
 static ngx_int_t
@@ -102,7 +102,7 @@ ngx_queues_api_enqueue_make_unique(ngx_queues_api_enqueuing_t *ctx,
 
     message->token = (ngx_str_t) { end - buf, buf };
 
-    if (ctx->conf->deduplication) {
+    if (ctx->message.token.len) {
         ngx_memcpy(message->hash, end - sizeof(message->hash),
                    sizeof(message->hash));
     }
@@ -144,7 +144,7 @@ ngx_queues_api_enqueue_send(ngx_queues_api_t *api)
         }
     }
 
-    if (message.id.len == 0 && (ctx->fifo || ctx->conf->deduplication)
+    if (message.id.len == 0 && (ctx->fifo || message.token.len)
         && ngx_queues_api_enqueue_make_unique(ctx, &message, token) != NGX_OK)
     {
         ngx_queues_api_enqueue_report(api, "no deduplication id could be "
