@@ -10,6 +10,7 @@ use Test::More;
 
 use NgxQueues::Cli;
 use NgxQueues::Client;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Process qw/free_port slurp spawn spurt temp_dir/;
 use NgxQueues::Pubsub;
 use NgxQueues::Queue;
@@ -153,7 +154,7 @@ webhook('/fine') for 1 .. 10;
 $failing->send(('x') x 5);
 $failing->fail(7200, 'declined', $failing->receive(maxMessages => 5));
 webhook('/inbox', 'outdated') for 1 .. 3;
-$large->post('/messages', { messages => [ { body => 'x' x 20_000 } ] }) for 1 .. 100;
+$large->post('/messages', { messages => [ { body => random_text(20_000) } ] }) for 1 .. 100;
 spurt("$dir/broken", '');
 $client->post($pushed, { messages => [ { body => 'x' } ] });
 

@@ -11,8 +11,10 @@ use NgxQueues::Metrics;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
+# Without compression, the test knows the stored size of each body.
+
 my $server = NgxQueues::Server->new(workers => 2,
-    http => 'queues_project_limit o/limited memory=1m;', locations => <<'END');
+    http => 'queues_backlog * off; queues_project_limit o/limited memory=1m;', locations => <<'END');
 location / { queues_api; queues_auth off; }
 location /api/v1/ { queues_queen_api o/free; queues_auth off; }
 location = /in { queues_enqueue o/free/small; }

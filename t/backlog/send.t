@@ -5,11 +5,11 @@
 use strict;
 use warnings;
 
-use Digest::SHA 'sha512';
 use POSIX 'strftime';
 use Test::More;
 
 use NgxQueues::Backlog qw/unpack_record file_of/;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Metrics;
 use NgxQueues::Process qw/slurp temp_dir/;
 use NgxQueues::Queue;
@@ -197,9 +197,7 @@ subtest 'content deduplication that starts during a burst' => sub {
 };
 
 subtest 'a message that does not shrink' => sub {
-    my $alphabet = join '', map { chr } 32, 33, 35 .. 91, 93 .. 126;
-    my $noise = join '', map { substr $alphabet, $_ % length $alphabet, 1 }
-        unpack 'C*', join '', map { sha512($_) } 1 .. 8;
+    my $noise = random_text(512);
     my ($compressed, $on_disk) = map { queue($_) } 'o/compress', 'disk/noise';
 
     send_each($_, $noise) for $compressed, $on_disk;
@@ -233,7 +231,7 @@ subtest 'max_size' => sub {
 subtest 'a project limit counts the packed size' => sub {
     my $queue = queue('limited/p');
 
-    send_each($queue, ('x' x 200_000) x 3);
+    send_each($queue, (random_text(200_000)) x 3);
     is(forms($queue), 'reference reference reference', 'messages above it fit');
 
     wait_for { try_send($queue, ({ body => 'y' x 500 }) x 10)->{status} == 429 };

@@ -9,6 +9,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Cli;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Findings qw/problems risks/;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
@@ -26,7 +27,7 @@ my $client = $server->client;
 sub is_rejected {
     my ($limit, $bytes) = @_;
 
-    return $client->post("/$limit", { text => 'x' x $bytes })->{status} == 503;
+    return $client->post("/$limit", { text => random_text($bytes) })->{status} == 503;
 }
 
 for my $case ([ project => ' (memory=1048576)', qr/limit\s+is\s+1048576/ ],

@@ -41,9 +41,11 @@ END
     $machine->sh('until curl -fs http://127.0.0.1:9090/-/ready; do sleep 1; done');
     $machine->sh($machine->step(qr/promtool/));
 
-    # A snapshot of these 9,000 messages takes about a third of their 90 MB.
+    # A snapshot of these 9,000 messages takes about a third of their 90 MB. Without
+    # nginx's compression, they keep that size in Redis and in the AOF, which shares the disk.
 
-    $machine->with_reload("sed -i s/memory=128m/memory=256m/ /etc/nginx/conf.d/queues.conf; systemctl reload nginx\n");
+    $machine->with_reload("sed -i 's/memory=128m/memory=256m/; \$a queues_backlog * off;' /etc/nginx/conf.d/queues.conf\n"
+                          . "systemctl reload nginx\n");
     $machine->sh(<<'END');
 queuectl queues create waiting
 queuectl queues create passing

@@ -13,6 +13,7 @@ use Test::More;
 use NgxQueues::Client;
 use NgxQueues::Dns;
 use NgxQueues::Docs 'block';
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Image qw/start result output/;
 use NgxQueues::Process qw/gone stop spurt slurp/;
 use NgxQueues::Sigv4 'signed';
@@ -128,7 +129,7 @@ is(client()->get('/metrics')->{status}, 401, 'metrics need a key');
 like(client('prometheus.key')->get('/metrics')->{body}, qr/^queues_redis_up 1$/m,
      'which Prometheus has');
 
-client('admin.key')->post("$queue/messages", { body => 'x' x 200_000 },
+client('admin.key')->post("$queue/messages", { body => random_text(250_000) },
     headers => { 'X-Forwarded-For' => '192.0.2.7' }) for 1 .. 6;
 ok(scalar(() = glob "$dir/backlog/acme/shop/*/*"), 'a long backlog is in the volume');
 

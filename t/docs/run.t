@@ -17,6 +17,7 @@ use NgxQueues::Client;
 use NgxQueues::Docs ();
 use NgxQueues::Docs::Guides;
 use NgxQueues::Enqueue 'queue';
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Launcher 'share_oidc_key';
 use NgxQueues::Process qw/spawn reap gone stop slurp spurt
                           sanitizer_env sanitizer_reports/;
@@ -144,7 +145,7 @@ $shell->run(slurp("$dir/out") =~ /^ +(echo 'queues_backlog .*)/m);
 
 my $queue = NgxQueues::Queue->new(undef, project => 'acme/long',
     client => NgxQueues::Client->new(port => $port{8080}, key => $key));
-my @bodies = map { $_ x 200_000 } 1 .. 8;
+my @bodies = map { $_ . random_text(250_000) } 1 .. 8;
 
 $queue->send($_) for @bodies;
 ok(scalar(() = glob "$dir/run/backlog/standalone/acme/long/*/*"),

@@ -10,6 +10,7 @@ use Test::More;
 
 use NgxQueues::Endpoint;
 use NgxQueues::Enqueue qw/project app_target queue subscription/;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Metrics;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::RedisServer;
@@ -215,9 +216,9 @@ subtest "half of the project's limit" => sub {
     my $accepted = 0;
 
     $accepted++ while $accepted < 100
-                      && $client->post('/small', 'x' x 20000)->{status} == 202;
+                      && $client->post('/small', random_text(26_000))->{status} == 202;
 
-    # 1 MiB holds 52 such messages, less their overhead.
+    # 1 MiB holds 49 such messages once they are compressed, less their overhead.
 
     ok($copies->() >= 8 && $copies->() <= 14, 'copies stop at half of the limit')
         or diag $copies->();

@@ -10,6 +10,7 @@ use Digest::SHA qw/hmac_sha256_hex sha256_hex/;
 use Test::More;
 
 use NgxQueues::Endpoint;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Server;
 
@@ -42,7 +43,7 @@ sub statuses { return join ' ', map { $_->{status} } $client->wait_all([@_]) }
 
 $server->redis->stop;
 
-my @genuine = map { sprintf('%02d', $_) x 200_000 } 1 .. 12;
+my @genuine = map { $_ . random_text(400_000) } 1 .. 12;
 my @requests = map { [start($_, 'genuine'), start("forged $_", 'wrong')] } @genuine;
 
 is(statuses(map { $_->[1] } @requests), join(' ', (401) x 12), 'forged requests get 401');

@@ -8,6 +8,7 @@ use warnings;
 use Digest::SHA 'sha256_hex';
 use Test::More;
 
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Packages 'scenario';
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -51,7 +52,7 @@ scenario $server, 'a full project drains, and then gets its schedules', sub {
     $app->queue->job($app->blocked(1));
 
     for my $size (20_000, 100) {
-        my $job = { body => '"' . 'x' x $size . '"', attributes => { 'job.name' => 'job' } };
+        my $job = { body => '"' . random_text($size) . '"', attributes => { 'job.name' => 'job' } };
 
         $sent++ while $server->client->post($app->path . '/q/messages', { messages => [$job] })->{status} == 201;
     }

@@ -7,6 +7,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Messages qw/queue_pair send_all peek_all redrive_ids reason/;
 use NgxQueues::PubsubPush;
 use NgxQueues::Push;
@@ -80,8 +81,8 @@ unlike($server->error_log, qr/private/, 'responses are not logged');
 is_deeply($server->redis->client->call('KEYS', '*:dr:*'), [], 'no key is left');
 
 subtest 'a batch too large to move in one call' => sub {
-    my ($queue, $dead) = queue_pair($server, 'standard');
-    my @ids = map { $queue->send('x' x 262144) } 1 .. 9;
+    my ($queue, $dead) = queue_pair($server, 'standard', maxMessageBytes => 1 << 20);
+    my @ids = map { $queue->send(random_text(290_000)) } 1 .. 9;
 
     push @ids, $queue->send('last');
 

@@ -10,6 +10,7 @@ use JSON::PP;
 use Test::More;
 
 use NgxQueues::Calls;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Metrics;
 use NgxQueues::Process 'free_port';
 use NgxQueues::Push;
@@ -207,7 +208,7 @@ subtest 'half of the memory limit' => sub {
     my $filled = queue(project => 'o/small');
     my $hook = subscribe(queue => { project => 'o/small' }, reportQueueId => $filled->name);
 
-    $filled->send('x' x 20_000) for 1 .. 7;
+    $filled->send(random_text(20_000)) for 1 .. 9;
     $hook->send('event');
     ok($hook->done(30), 'the event is delivered');
     $metrics->is('queues_push_reports_total{outcome="skipped"}', 1);

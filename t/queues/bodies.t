@@ -9,6 +9,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Client;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Queue;
 use NgxQueues::Server;
 
@@ -172,10 +173,12 @@ for my $raw ($text, 'x' x 1025, "\xc3\xa9" x 131072) {
 
 # large answers: ten of the longest
 
-$q->send($_ x 262144) for 'a' .. 'j';
+my @longest = map { $_ . random_text(262143) } 'a' .. 'j';
+
+$q->send($_) for @longest;
 $r = $tls->post("$messages/receive", { maxMessages => 10 }, timeout => 30);
 ok(join('', map { $_->{body} } @{ $r->{json}{messages} })
-   eq join('', map { $_ x 262144 } 'a' .. 'j'), 'ten of 256 KiB');
+   eq join('', @longest), 'ten of 256 KiB');
 $q->ack(@{ $r->{json}{messages} });
 
 is($q->counts, '0 0 0', 'nothing is left, nothing was twice');

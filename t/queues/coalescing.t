@@ -12,6 +12,7 @@ use Time::HiRes 'time';
 
 use NgxQueues::Burst;
 use NgxQueues::Calls;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
@@ -174,7 +175,7 @@ subtest 'bounds' => sub {
     for my $case (
         ['requests', 70, { body => 'body' }, 64],
         ['messages', 14, { messages => [({ body => 'body' }) x 10] }, 120],
-        ['bytes', 11, { body => 'body' x 1750 }, 9])
+        ['bytes', 34, { body => 'body' x 500 }, 32])       # too short to be compressed
     {
         my ($name, $count, $body, $limit) = @$case;
         my $calls = NgxQueues::Calls->new($redis);

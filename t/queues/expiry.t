@@ -10,6 +10,7 @@ use warnings;
 use Test::More;
 use Time::HiRes 'time';
 
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::Server;
@@ -117,7 +118,7 @@ is($c->post($q->path('/purge'))->{status}, 202, 'purge');
 
 for my $how ('count', 'receive') {
     $q->retention(1209600);
-    $q->send(map { 'x' x ($_ == 5 ? 100_000 : 10) } 1 .. 10) for 1 .. 250;
+    $q->send(map { random_text($_ == 5 ? 100_000 : 10) } 1 .. 10) for 1 .. 250;
     $q->send(map { { body => 'z', delaySeconds => 900 } } 1 .. 10) for 1 .. 10;
     my @m = $q->receive(maxMessages => 10);
 

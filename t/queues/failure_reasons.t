@@ -7,6 +7,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Messages qw/queue_pair send_all peek_all bodies reason redrive_ids
                            delete_message/;
 use NgxQueues::Queue;
@@ -194,7 +195,7 @@ subtest 'a full project drops only the reason' => sub {
     my $filler = NgxQueues::Queue->new($server, project => 'o/small');
 
     $queue->send('a');
-    wait_for { $filler->post('/messages', { body => 'x' x $_ })->{status} == 429 }
+    wait_for { $filler->post('/messages', { body => random_text($_) })->{status} == 429 }
         for 50_000, 500;
     is($queue->dead_letter('y' x 1024, $queue->receive), 'ok', 'dead-lettered');
     is_deeply(reasons($queue, $dead), { a => $NO_REASON }, 'without its reason');
@@ -262,9 +263,9 @@ subtest 'one request with several projects and queues' => sub {
 };
 
 subtest 'ten large messages move in one request' => sub {
-    my ($queue, $dead) = queue_pair($server, 'standard');
+    my ($queue, $dead) = queue_pair($server, 'standard', maxMessageBytes => 1 << 20);
 
-    $queue->send('x' x 262144) for 1 .. 10;
+    $queue->send(random_text(320_000)) for 1 .. 10;
     $queue->dead_letter("\1" x 1024, $queue->drain);
     is($dead->counts, '10 0 0', 'all moved');
 };

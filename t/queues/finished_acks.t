@@ -9,6 +9,7 @@ use Test::More;
 
 use NgxQueues::Burst;
 use NgxQueues::Calls;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Sqs;
@@ -26,7 +27,7 @@ sub state_of { return $_[0]->get("/messages/$_[1]")->{json}{state} }
 
 for my $function (qw/ack ack_receive/) {
     my $queue = queue(maxMessageBytes => 1 << 20);
-    my @ids = map { $queue->send('x' x 300_000) } 1 .. 12;
+    my @ids = map { $queue->send(random_text(330_000)) } 1 .. 12;
     my @handles = map { [ ($queue->receive)[0]{receiptHandle} ] } @ids;
 
     $queue->send('next') for @ids;

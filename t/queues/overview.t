@@ -9,6 +9,7 @@ use Digest::SHA 'sha256_hex';
 use Test::More;
 
 use NgxQueues::Api 'expect';
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Messages qw/queue_pair send_all dead_letter_all/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -53,7 +54,7 @@ for my $kind (qw/standard fifo/) {
 
 # These use up the budget of a Redis call.
 NgxQueues::Queue->new($server, name => "large$_", maxMessageBytes => 2**20)
-    ->send('x' x 600_000) for 1, 2;
+    ->send(random_text(750_000)) for 1, 2;
 
 my @listed = list_all($server->client, "$queues?view=full&pageSize=4", 'queues');
 

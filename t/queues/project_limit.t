@@ -8,6 +8,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Messages 'consume_all';
 use NgxQueues::Pubsub;
 use NgxQueues::Queen;
@@ -42,7 +43,7 @@ my $client = $server->client;
 my $queen = NgxQueues::Queen->new($server);
 my $pubsub = NgxQueues::Pubsub->new($server);
 my $sqs = NgxQueues::Sqs->new($server);
-my $large = 'x' x 50_000;
+my $large = random_text(50_000);
 my $start = { time => '2000-01-01T00:00:00Z' };
 
 sub queue { return NgxQueues::Queue->new($server, project => 'acme/shop', @_) }
@@ -76,7 +77,7 @@ sub fill {
     my $count = 0;
 
     $count++ while $count < 200
-                   && try_send($queue, body => $large)->{status} == 201;
+                   && try_send($queue, body => random_text(60_000))->{status} == 201;
 
     return $count;
 }
@@ -122,7 +123,7 @@ subtest 'an oversized message is not charged' => sub {
 subtest 'a full project rejects new messages and resources' => sub {
     my $count = fill($bulk);
 
-    ok($count >= 30 && $count <= 46, "2 MiB hold $count messages of 50 kB");
+    ok($count >= 30 && $count <= 46, "2 MiB hold $count messages of 60 kB");
 
     rejected(try_send($bulk), 'send');
     like(try_send($bulk)->{body}, qr/Consume or delete messages/, 'with advice');

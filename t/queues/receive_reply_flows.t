@@ -10,6 +10,7 @@ use Test::More;
 use NgxQueues::Api 'expect';
 use NgxQueues::Burst;
 use NgxQueues::Calls;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Messages qw/bodies send_all/;
 use NgxQueues::Metrics;
 use NgxQueues::Queue;
@@ -171,7 +172,7 @@ subtest 'concurrent requests' => sub {
 subtest 'the work limit of a call' => sub {
     my $queue = queue(maxMessageBytes => 1 << 20);
 
-    $queue->send($_ x 300_000) for 'a' .. 'l';
+    $queue->send($_ x 5 . random_text(330_000)) for 'a' .. 'l';
 
     my @held = map { $queue->receive } 1 .. 12;
 

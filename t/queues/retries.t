@@ -12,6 +12,7 @@ use Test::More;
 use Time::Piece;
 
 use NgxQueues::Api 'expect';
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Messages qw/queue_pair send_all peek_all bodies reason run_now/;
 use NgxQueues::Queue;
 use NgxQueues::Server;
@@ -351,7 +352,7 @@ subtest 'a full project drops the failure, but not the wait' => sub {
     my $queue = NgxQueues::Queue->new($server, project => 'o/small');
     my ($held) = do { $queue->send('a'); $queue->receive };
 
-    wait_for { $queue->post('/messages', { body => 'x' x 100_000 })->{status} == 429 };
+    wait_for { $queue->post('/messages', { body => random_text(100_000) })->{status} == 429 };
     wait_for { $queue->post('/messages', { body => 'x' x 1000 })->{status} == 429 };
     is($queue->fail(600, 'y' x 1024, $held), 'ok', 'released');
     is(in_flight($queue), 'a waiting', 'without the reason');

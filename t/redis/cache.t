@@ -20,7 +20,11 @@ use NgxQueues::Wait;
 
 my $MB = 1024 * 1024;
 my $LIMIT = 'queues_project_limit acme/shop memory=4m;';
+
+# Without compression, a flood's size in Redis follows from its number of requests.
+
 my $QUEUES = <<'END';
+queues_backlog * off;
 queues_redis_timeout 60s;
 queues_queue acme/shop/inbox push=app deduplication_window=1h;
 queues_queue acme/shop/archive;

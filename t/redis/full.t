@@ -9,6 +9,7 @@ use warnings;
 use Test::More;
 use Time::HiRes qw/sleep/;
 
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Pubsub;
 use NgxQueues::Queen;
 use NgxQueues::Queue;
@@ -49,14 +50,14 @@ sub full {
 }
 
 subtest 'the reserve' => sub {
-    my $body = 'x' x 200_000;
+    my $body = random_text(200_000);
     my $response;
 
     is($client->post('/ordered?id=1', $body)->{status}, 202, 'a FIFO request');
     is($client->post('/unique?id=1', 'x')->{status}, 202, 'a request with an id');
     $redis->call(qw/CONFIG SET maxmemory/, $LIMIT);
 
-    for (1 .. 200) {
+    for (1 .. 300) {
         $response = $client->post('/hook', $body);
         last if $response->{status} != 202;
     }

@@ -8,6 +8,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -124,7 +125,7 @@ my $server = NgxQueues::Server->new;
 my $admin = $server->redis->client;
 my $queue = NgxQueues::Queue->new($server);
 
-$queue->send('x' x 200_000) for 1 .. 50;
+$queue->send(random_text(250_000)) for 1 .. 50;
 $server->quit;
 $admin->call(qw/FUNCTION FLUSH/);
 $admin->call(qw/CONFIG SET maxmemory 8mb/);

@@ -9,6 +9,7 @@ use warnings;
 use JSON::PP 'encode_json';
 use Test::More;
 
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Queue;
 use NgxQueues::RedisMemory qw/used_memory has_compact_entries/;
 use NgxQueues::RedisServer;
@@ -83,7 +84,7 @@ sub items {
     };
 }
 
-my $large = encode_json({ messages => [{ body => 'x' x 200_000 }] });
+my $large = encode_json({ messages => [{ body => random_text(200_000) }] });
 
 # The buffers of the first connection held the function library.
 $server->reload(drained => 20);

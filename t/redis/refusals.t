@@ -9,6 +9,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Idle;
 use NgxQueues::Queue;
 use NgxQueues::RedisServer;
@@ -101,7 +102,7 @@ returns('unkillable');
 my $big = NgxQueues::Queue->new($s, name => 'big', maxMessageBytes => 1048576,
                                 visibilityTimeoutSeconds => 60);
 
-$big->send(('x' x 100_000)) for 1 .. 20;
+$big->send(random_text(100_000)) for 1 .. 20;
 
 # without the buffers of connections, which get smaller
 

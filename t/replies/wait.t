@@ -14,6 +14,7 @@ use NgxQueues::Client;
 use NgxQueues::Clock;
 use NgxQueues::Endpoint;
 use NgxQueues::Enqueue qw/project app_target queue subscription/;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Metrics;
 use NgxQueues::Process qw/slurp spurt temp_dir free_port/;
 use NgxQueues::Replies qw/take reply waiting outcomes summary/;
@@ -374,7 +375,7 @@ subtest 'bounds' => sub {
 
     # Together these bodies exceed the buffer limit, which a waiter must not use.
 
-    my @bodies = map { $_ <= 6 ? $_ x 200_000 : $_ } 1 .. 48;
+    my @bodies = map { $_ <= 6 ? $_ . random_text(220_000) : $_ } 1 .. 48;
     my @senders = map { $client->start(POST => '/jobs', $_) } @bodies;
 
     waiting($client, 50);

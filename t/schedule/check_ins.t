@@ -9,6 +9,7 @@ use Digest::SHA 'sha256_hex';
 use Test::More;
 
 use NgxQueues::Api 'expect';
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Queue;
 use NgxQueues::Schedules qw/stopped_clock rfc3339 set_schedules schedules/;
 use NgxQueues::Server;
@@ -110,7 +111,7 @@ subtest 'the list of workers' => sub {
     fresh(project => 'o/small');
 
     for my $size (20_000, 100) {
-        1 while $queue->post('/messages', { messages => [ { body => 'x' x $size } ] })->{status} == 201;
+        1 while $queue->post('/messages', { messages => [ { body => random_text($size) } ] })->{status} == 201;
     }
 
     is(start('a')->{status}, 429, 'a full project takes no schedule');

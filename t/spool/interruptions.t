@@ -10,6 +10,7 @@ use Test::More;
 
 use NgxQueues::Disk;
 use NgxQueues::Enqueue 'queue';
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Spool;
 use NgxQueues::SpoolRequests qw/consume post_each/;
 use NgxQueues::Wait;
@@ -35,9 +36,11 @@ sub spool_and_quit {
 }
 
 subtest 'a request in the middle of a batch was stored by its first attempt' => sub {
-    $spool->post('/inbox', '.' x 50_000);
+    my $padding = random_text(64_000);
 
-    my @files = spool_and_quit('fifo', 1 .. 3, 'large' . '.' x 50_000, 'early', 'last');
+    $spool->post('/inbox', $padding);
+
+    my @files = spool_and_quit('fifo', 1 .. 3, "large$padding", 'early', 'last');
     my $early = splice @files, 4, 1;
 
     rename $_, "$_.hidden" for @files;
@@ -53,7 +56,7 @@ subtest 'a request in the middle of a batch was stored by its first attempt' => 
 
     consume($spool, 'inbox');
     $spool->emptied('fifo');
-    is(consume($spool, 'fifo') =~ tr/.//dr, 'large last', 'and follows it');
+    is(consume($spool, 'fifo') =~ s/\Q$padding//r, 'large last', 'and follows it');
 };
 
 subtest 'the first listing lacks file descriptors' => sub {

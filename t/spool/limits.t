@@ -8,12 +8,14 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Enqueue qw/project queue/;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Queen;
 use NgxQueues::RedisMemory qw/collect_garbage used_memory/;
 use NgxQueues::Spool;
 use NgxQueues::Wait;
 
 my ($spool, $redis);
+my $padding = random_text(30_000);
 
 sub start {
     my (%options) = @_;
@@ -72,7 +74,7 @@ sub consume {
 
     wait_for { push @bodies, $spool->bodies($name); !$spool->unsent($name) } 60;
 
-    return map { tr/.//dr } @bodies, $spool->bodies($name);
+    return map { s/\Q$padding//r } @bodies, $spool->bodies($name);
 }
 
 sub reconfigure {
@@ -150,10 +152,9 @@ subtest "a project's limits" => sub {
     start(http => 'queues_project_limit acme/shop memory=100k queues=3;');
 
     my $queen = NgxQueues::Queen->new($spool);
-    my $padding = '.' x 30_000;
 
     maxmemory(1);
-    spooled('/fifo', 'a', '.' x 200_000, 'b');
+    spooled('/fifo', 'a', random_text(200_000), 'b');
     spooled('/api/v1/push', item(log => 'a'), item(log => '.' x 200_000), item(fourth => 1),
             item(log => 'b'));
     maxmemory(0);
@@ -193,9 +194,9 @@ subtest "a project's limits" => sub {
 };
 
 subtest 'a request that does not fit beside the empty queues' => sub {
-    start(http => 'queues_project_limit acme/shop memory=100k;');
+    start(http => 'queues_project_limit acme/shop memory=100k; queues_backlog * off;');
 
-    # A project without any queue would just have room for it.
+    # A project without any queue would just have room for it, at its exact size.
     my $body = '.' x 89_000;
 
     is($spool->post('/inbox', $body), 503, 'Redis rejects it');
@@ -244,7 +245,7 @@ SERVER
     $update->('changed', deduplicationWindowSeconds => 0, fairGroups => \0, retentionSeconds => 600);
 
     maxmemory(1);
-    spooled('/fifo', qw/a b c/, 'large' . '.' x 1024, qw/d e/);
+    spooled('/fifo', qw/a b c/, "large$padding", qw/d e/);
     spooled("/changed?$_", $_) for qw/id=1 g=1 d=1h plain/;
     maxmemory(0);
 
@@ -255,7 +256,7 @@ SERVER
     is_deeply([consume('changed')], ['plain'], 'the folder continues');
     $spool->metrics->is('queues_spool_outcomes_total{outcome="rejected"}', 4);
 
-    $update->('fifo', maxMessageBytes => 2048);
+    $update->('fifo', maxMessageBytes => 32_768);
     rename $_, s{/rejected/}{/}r or die "rename: $!\n" for $spool->rejected('fifo');
 
     is_deeply([consume('fifo')], ['large'], 'after the fix, a file that is moved up is stored');

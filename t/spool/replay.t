@@ -8,6 +8,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Disk;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Process qw/children free_port reap sanitizer_env slurp spawn spurt/;
 use NgxQueues::Queue;
 use NgxQueues::Spool;
@@ -101,24 +102,24 @@ subtest 'new requests go behind files' => sub {
 
 subtest 'a large request waits in the middle of a batch' => sub {
     my $filler = NgxQueues::Queue->new($spool, project => 'acme/shop', kind => 'fifo');
-    my $large = 'x' x 250_000;
+    my $large = random_text(250_000);
 
-    $filler->post('/messages', { messages => [{ body => 'x' x 100_000, groupId => 'g',
-                                                deduplicationId => "d$_" }] }) for 1 .. 8;
+    # These are too short to be compressed, and leave about 100 kB.
+    $filler->send(map { +{ body => 'x' x 1900, groupId => 'g', deduplicationId => "d$_" } } 1 .. 430);
     $redis->shutdown;
     is(post_each($spool, ['fifo', ''], 1 .. 9, $large, 11 .. 20), 'spooled', 'an outage');
     $redis->start;
 
     for my $folder ('fifo', '') {
         wait_for { $spool->unsent($folder) <= 11 };
-        is(consume($spool, $folder) =~ tr/x//sr, "@{[1 .. 9]}", "'$folder': small ones wait for it");
+        is(consume($spool, $folder) =~ s/\Q$large/large/r, "@{[1 .. 9]}", "'$folder': small ones wait for it");
     }
 
     $spool->client->delete($filler->path(''));
 
     for my $folder ('fifo', '') {
         $spool->replayed($folder);
-        is(consume($spool, $folder) =~ tr/x//sr, "x @{[11 .. 20]}", "'$folder': and follow it");
+        is(consume($spool, $folder) =~ s/\Q$large/large/r, "large @{[11 .. 20]}", "'$folder': and follow it");
     }
 };
 

@@ -1,5 +1,7 @@
 // Real failures: "Needs attention", the list and the page each show what the API reports. dashboard.t has the configuration.
 
+import { createHash } from "node:crypto"
+
 import { dialog, eventually, inDialog, within } from "./browser.mjs"
 import { fail, inEveryView, send, settle } from "./problems.mjs"
 import { press, visible } from "./triage.mjs"
@@ -87,7 +89,9 @@ export async function outages(t) {
 
 export async function fullProject(t) {
   await t.api("POST", "/queues", { name: "uploads" })
-  const isRejected = () => t.api("POST", "/queues/uploads/messages", { body: "x".repeat(250000) }).then(() => false, ({ message }) => message.includes(": 429 "))
+  // A repeated character would be compressed, and fill nothing.
+  const body = createHash("shake256", { outputLength: 187500 }).digest("base64")
+  const isRejected = () => t.api("POST", "/queues/uploads/messages", { body }).then(() => false, ({ message }) => message.includes(": 429 "))
   for (let i = 0; i < 10; i++) await eventually(isRejected)
   await agrees(t, await t.inside(), queue(t, "uploads"), "project_full")
   await t.api("DELETE", "/queues/uploads")

@@ -302,10 +302,13 @@ scenario 'idempotency-slots', since => '0.7.0', store => sub {
     is($queue->counts, '36 0 0', 'the duplicate was not stored');
 };
 
+# Uncompressed, it fills the project and still keeps a sample's snapshot small.
+
 my $LARGE = 'x' x 200_000;
 
 scenario 'project-limit', since => '0.3.0',
-    http => 'queues_project_limit acme/*-project-limit memory=512k queues=1;',
+    http => 'queues_project_limit acme/*-project-limit memory=512k queues=1;'
+            . 'queues_backlog acme/*-project-limit off;',
 store => sub {
     my ($name) = @_;
     my $queue = queue(project => "acme/$name");

@@ -8,6 +8,8 @@ use warnings;
 
 use Digest::MD5 'md5_hex';
 
+use NgxQueues::Filler 'random_text';
+
 my @special = (
     '\\u0000', '\\ud83d\\ude00', "\xe2\x82\xac", '\\ud800', '\\/', '\\"',
     '\\\\', '\\t', "\xf0\x9f\x98\x80", '\\u20ac', ' ', '\\uFFFF', "\x7f",
@@ -29,7 +31,10 @@ sub body {
         : $n[0] < 254 ? $n[1] * 40 + 8000
         : $n[1] * 200 + 16000;
 
-    return "$key:" . $unit x (1 + $size / length $unit);
+    return "$key:" . $unit x (1 + $size / length $unit) if $size < 8000;
+
+    # Compressed, the units alone would no longer exceed a buffer of Redis.
+    return "$key:" . join $unit, '', unpack('(a1000)*', random_text($size)), '';
 }
 
 # undef for none
