@@ -3,9 +3,9 @@
 local Packed = ...
 local byte, find, match = string.byte, string.find, string.match
 
-local RECORD, REFERENCE, HEADER = 1, 2, byte('[')
+local RECORD, REFERENCE, HEADER = 1, 2, byte('[')      -- the first two are first bytes
 
-Packed.FORMS = { [RECORD] = true, [REFERENCE] = true }      -- by first byte
+Packed.REFERENCE = REFERENCE
 
 
 function Packed.is_packed(body)

@@ -1,4 +1,4 @@
--- The format version of a queue: 2 while it may have packed messages.  It is the
+-- The format version of a queue: 2 while it may have references.  It is the
 -- field v of the settings hash.  The state hash has a copy, which is absent for
 -- version 1.
 

@@ -471,7 +471,7 @@ function FifoSend.append(queue, messages, admit, with_slots)
 
         -- A subscription has no packed messages.
         for index = 1, queue.sub and 0 or #fresh do
-            if Packed.is_packed(fresh[index].body) then
+            if Packed.folder(fresh[index].body) then
                 Folders.enter(queue, fresh[index].body,
                               match(fresh[index].word, '^[^:]*'))
             end

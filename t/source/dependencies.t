@@ -57,20 +57,15 @@ END
     is(!!($log =~ /_grpc\w*\.c/), $message eq 'enabled', 'and selects the sources');
 }
 
-for my $case (['none', 'enabled'], ['libzstd.so', 'disabled.*libzstd-dev']) {
-    my ($broken, $message) = @$case;
-    my $prefix = temp_dir();
+my $without_zstd = temp_dir();
 
-    my $log = <<`END`;
-cd $prefix && ln -s $nginx/auto . && mkdir objs && . auto/options && . auto/init
-echo 'exit 1' >$broken; touch objs/ngx_auto_config.h
-HTTP_SSL=YES NGX_TEST_LD_OPT=-L$prefix ngx_module_link=DYNAMIC ngx_addon_dir=$top
-. $top/config && echo "libs: \$ngx_module_libs" && cat objs/ngx_auto_config.h
+like(<<`END`, qr/cannot be built.*install libzstd-dev/s, 'configure requires libzstd');
+cd $without_zstd && ln -s $nginx/auto . && mkdir objs && . auto/options && . auto/init
+echo 'exit 1' >libzstd.so
+HTTP_SSL=YES NGX_TEST_LD_OPT=-L$without_zstd ngx_module_link=DYNAMIC ngx_addon_dir=$top
+. $top/config
 END
-    like($log, qr/queues_backlog is $message.*^libs:/ms, "configure reports: $message");
-    is(scalar(grep { $log =~ $_ } qr/^libs:.*zstd/m, qr/define NGX_QUEUES_HAVE_ZSTD/),
-       $broken eq 'none' ? 2 : 0, 'and links libzstd only if it is there');
-}
+isnt($?, 0, 'and stops without it');
 
 my $bin = temp_dir();
 

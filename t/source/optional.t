@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# The module without libzstd and without threads. Only the translation units that
-# ask for either are compiled again.
+# The module without threads. Only the translation units that ask for them are
+# compiled again.
 
 use strict;
 use warnings;
@@ -23,15 +23,15 @@ my $cc = $ENV{CC} || 'cc';
 my $nginx = $ENV{NGINX_DEV} || '/usr/share/nginx/src';
 
 my @flags = (qw/-c -fPIC -Wall -Wextra -Werror -Wno-unused-parameter
-                -DNGX_QUEUES_HAVE_ZSTD=0 -DNGX_THREADS=0/, "-I$objs",
+                -DNGX_THREADS=0/, "-I$objs",
              map { "-I$nginx/src/$_" } qw{core event event/modules event/quic os/unix
                                           http http/modules http/v2 http/v3});
 
 my ($link) = slurp("$objs/Makefile") =~ /^\t\$\(LINK\) -o \S+\.so (.*?)\n\n/ms;
-my @link = grep { !/^\\$|-lzstd|libzstd/ } split ' ', $link;
+my @link = grep { !/^\\$/ } split ' ', $link;
 
 for my $unit (glob "$objs/ngx_queues/*.c") {
-    next if !grep { slurp($_) =~ /NGX_QUEUES_HAVE_ZSTD|NGX_THREADS|_run_thread/ }
+    next if !grep { slurp($_) =~ /NGX_THREADS|_run_thread/ }
                  slurp($unit) =~ /"(.*)"/g;
 
     my $object = basename($unit, '.c') . '.o';
@@ -41,31 +41,16 @@ for my $unit (glob "$objs/ngx_queues/*.c") {
 }
 
 is(system($cc, '-o', $module, @link), 0, 'the module links');
-unlike(scalar `nm $module`, qr/ZSTD_| ngx_thread_/, 'and needs neither');
+unlike(scalar `nm $module`, qr/ ngx_thread_/, 'and needs no threads');
 
 my $server = NgxQueues::Server->new(module => $module,
-                                    http => 'queues_backlog * off;');
+                                    http => 'queues_backlog * compress after=0;');
 my $queue = NgxQueues::Queue->new($server);
 
 $queue->send('x' x 1000);
 is(($queue->receive)[0]{body}, 'x' x 1000, 'it serves queues');
 
-my $packer = NgxQueues::Server->new(node_of => $server, redis => $server->redis,
-                                    http => 'queues_backlog * compress after=0;');
-
-$queue->send({ at => $packer->client }, 'y' x 1000);
-
-my $response = $queue->post('/messages/receive', {});
-
-is($response->{status}, 503, 'but not packed messages');
-like($response->{body}, qr/the module was built without libzstd/, 'and says why');
-is(($queue->receive(at => $packer->client, waitSeconds => 20))[0]{receiveCount}, 1,
-   'it releases them for other nodes');
-
-$packer->finish;
-
-for my $case (['queues_backlog * compress;', qr/needs libzstd.*libzstd-dev/],
-              ["queues_backlog_path $dir/files;", qr/needs threads.*--with-threads/],
+for my $case (["queues_backlog_path $dir/files;", qr/needs threads.*--with-threads/],
               ["queues_spool $dir/spool;", qr/"queues_spool" needs threads/])
 {
     my ($directive, $error) = @$case;
@@ -78,6 +63,6 @@ for my $case (['queues_backlog * compress;', qr/needs libzstd.*libzstd-dev/],
     like($output, $error, 'with the cause');
 }
 
-$server->finish(allow => [qr/needs (?:libzstd|threads)/]);
+$server->finish(allow => [qr/needs threads/]);
 
 done_testing;

@@ -10,11 +10,11 @@
 
 #pragma GCC visibility push(hidden)
 
-/*
- * Takes over a send, or returns NGX_DECLINED if its messages are small or the
- * project has no queues_backlog.
- */
-ngx_int_t ngx_queues_store_pack(const ngx_queues_store_sending_t *send);
+/* ngx_queues_store_send_start(), with the large plain bodies compressed. */
+ngx_int_t ngx_queues_store_compress(const ngx_queues_store_sending_t *send);
+
+/* Calls a send's handler, because there was no memory to send it again. */
+void ngx_queues_pack_fail_send(ngx_queues_store_sending_t *send);
 
 /* The number of a message's group, as in redis/groups/groups.lua; 0: none. */
 uint64_t ngx_queues_pack_group(const ngx_str_t *attributes);

@@ -117,3 +117,17 @@ ngx_queues_pack_keep(ngx_pool_t *pool, ngx_queues_store_sending_t *send)
 
     return NGX_OK;
 }
+
+
+void
+ngx_queues_pack_fail_send(ngx_queues_store_sending_t *send)
+{
+    ngx_queues_store_result_t  result = {
+        .code = NGX_QUEUES_STORE_UNAVAILABLE,
+        .reason = "the message could not be packed",
+        .transient = 1,
+        .root = &send->root
+    };
+
+    send->done(send->data, &result);
+}
