@@ -28,7 +28,6 @@ sub filled {
     }
 
     f('queue_update', "q$queue", 'max', 1024);
-    $r->call('HSET', key('q', $queue), 'v', 2);
 
     return $queue;
 }
