@@ -18,6 +18,7 @@ use Bench;
 use Brokers;
 use Compare;
 use Figures;
+use GitHub;
 use Usage qw/cpu_seconds megabytes/;
 
 # Options of the client: for both, and for only one protocol.
@@ -25,6 +26,8 @@ use Usage qw/cpu_seconds megabytes/;
 my %BATCHED = (http => [-batch => 10], amqp => [-senders => 1, -window => 160, -consumers => 1, -batch => 50]);
 my @SMALL = (-messages => $Compare::MESSAGES);
 my @LARGE = (-messages => $Compare::MESSAGES / 2, -size => 10_000);
+my $WEBHOOKS = temp_dir() . '/webhooks';
+my @WEBHOOKS = (-messages => $Compare::MESSAGES / 2, -documents => $WEBHOOKS);
 
 # The 1,000 queues come last, because they stay.
 
@@ -34,6 +37,8 @@ my @WORKLOADS = (
     { title => '200 bytes, batched', both => [-messages => 2 * $Compare::MESSAGES], %BATCHED },
     { title => '10 KB', both => \@LARGE },
     { title => '10 KB, batched', both => \@LARGE, %BATCHED },
+    { title => "GitHub's webhooks", both => \@WEBHOOKS },
+    { title => "GitHub's webhooks, batched", both => \@WEBHOOKS, %BATCHED },
     { title => '200 bytes, 100 per second', both => [-messages => 300, -rate => 100], latency => 1 },
     { title => '200 bytes, 1,000 queues', both => [-messages => $Compare::MESSAGES / 4, -queues => 1000] },
 );
@@ -189,15 +194,17 @@ sub costs {
 sub memory {
     my (@idle, @rows);
 
-    for my $backlog (['200,000 messages of 200 bytes', 200_000, 200], ['20,000 messages of 10 KB', 20_000, 10_000]) {
-        my ($title, $messages, $size) = @$backlog;
+    for my $backlog (['200,000 messages of 200 bytes', 200_000], ['20,000 messages of 10 KB', 20_000, -size => 10_000],
+                     ["20,000 of GitHub's webhooks", 20_000, -documents => $WEBHOOKS])
+    {
+        my ($title, $messages, @bodies) = @$backlog;
         my @servers = (ngx_queues(MODULE => 'ngx_queues'), rabbitmq());
         my $measure = sub { map { sprintf '%.0f', megabytes(@{ $_->{pids} }) } @servers };
 
         create_queues($_) for @servers;
         @idle = $measure->();
 
-        run_client($_, @{ $BATCHED{ $_->{protocol} } }, -consumers => 0, -messages => $messages, -size => $size)
+        run_client($_, @{ $BATCHED{ $_->{protocol} } }, -consumers => 0, -messages => $messages, @bodies)
             for @servers;
 
         # An AOF rewrite can still be running.
@@ -215,6 +222,7 @@ sub lines {
         if !-f ($ENV{BENCH_RABBITMQ} // '');
 
     $client = go_build('t/bench/rabbitmq') . '/rabbitmq';
+    spurt($WEBHOOKS, join '', map { "$_->{body}\n" } @{ GitHub::examples() });
 
     costs();
     memory() if 'memory' =~ ($ENV{BENCH_LOADS} || '.');

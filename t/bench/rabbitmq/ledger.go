@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand"
+	"os"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -21,6 +22,7 @@ const (
 type ledger struct {
 	start           time.Time
 	fields          []byte
+	documents       [][]byte
 	sentAt, latency []atomic.Int64
 	next, received  atomic.Int64
 	allReceived     chan struct{}
@@ -33,6 +35,10 @@ func newLedger() *ledger {
 		allReceived: make(chan struct{}),
 	}
 
+	if *documents != "" {
+		l.documents = bytes.Split(bytes.TrimSpace(must(os.ReadFile(*documents))), []byte("\n"))
+	}
+
 	random := rand.New(rand.NewSource(1))
 	for i := range variants + *size/fieldSize {
 		l.fields = fmt.Appendf(l.fields, `"field_%02d":"%016x",`, i%100, random.Uint64())
@@ -40,9 +46,13 @@ func newLedger() *ledger {
 	return l
 }
 
-// body returns a JSON document of short fields, which differs for each id.
+// body returns a JSON document, by default of short fields, which differs for each id.
 func (l *ledger) body(id int) []byte {
 	body := fmt.Appendf(make([]byte, 0, *size), `%s%0*d",`, bodyStart, idDigits, id)
+	if l.documents != nil {
+		return append(body, l.documents[id%len(l.documents)][len("{"):]...)
+	}
+
 	free := *size - len(body) - len(`"end":""}`)
 	body = append(body, l.fields[id%variants*fieldSize:][:free-free%fieldSize]...)
 	return fmt.Appendf(body, `"end":"%*s"}`, free%fieldSize, "")
