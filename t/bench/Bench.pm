@@ -6,6 +6,7 @@ package Bench;
 use strict;
 use warnings;
 
+use Digest::MD5 'md5_hex';
 use Exporter 'import';
 use IPC::Open2;
 use JSON::PP ();
@@ -203,20 +204,28 @@ sub one {
     return { body => BODY, %more };
 }
 
-# A JSON document of short fields. The load generator replaces the default digits
+# A JSON document of short fields. The load generator replaces the number signs
 # with running numbers, so that all bodies differ.
 
 sub json_body {
-    my ($size, $digits) = @_;
-
-    $digits //= '#' x 8;
+    my ($size) = @_;
 
     my $free = $size - length '{"end":""}';
-    my $field = qq("field_%02d":"value-0-$digits",);
+    my $field = qq("field_%02d":"value-0-########",);
     my $field_size = length sprintf $field, 0;
 
     return '{' . join('', map { sprintf $field, $_ % 100 } 1 .. $free / $field_size)
            . '"end":"' . 'x' x ($free % $field_size) . '"}';
+}
+
+# A JSON document whose values differ.  From 2 KB, nginx would compress repeated ones to nothing.
+
+sub varied_json {
+    my ($size) = @_;
+
+    my $field = 0;
+
+    return json_body($size) =~ s/value-0-#{8}/substr md5_hex(++$field), 0, 16/ger;
 }
 
 sub ten { { messages => [ map { one(@_) } 1 .. 10 ] } }

@@ -15,6 +15,8 @@ use Figures;
 
 my $CLIENTS = 300;
 my $TARGET_MB = 384;
+
+# It is compressed a thousandfold, which must not let responses exceed the limit.
 my $MESSAGE = '{"body":"' . 'x' x 1048576 . '"}';
 my $BATCH = qq({"messages":[$MESSAGE,$MESSAGE,$MESSAGE]});
 

@@ -53,7 +53,7 @@ sub lines {
 sub verified {
     my $queue = queue('verified');
     my $secret = 'whsec_' . 's' x 32;
-    my $body = '[' . join(',', ($DOCUMENT) x 10) . ']';
+    my $body = Bench::varied_json(2048);
     my $enqueue = "queues_enqueue o/p/$queue request";
     my $time = time;
     my %signatures = (

@@ -51,7 +51,7 @@ sub job { return Bench::post_text('/v1/organizations/acme/projects/shop/queues/j
 sub webhook {
     my ($location) = @_;
 
-    my ($time, $body) = (time, 'x' x 2048);
+    my ($time, $body) = (time, Bench::varied_json(2048));
     my $mac = hmac_sha256_hex("$time.$body", $SECRET);
 
     return Bench::post_text("/webhooks/$location", $body) =~ s/^Authorization: .*\r/Stripe-Signature: t=$time,v1=$mac\r/mr;

@@ -3,8 +3,8 @@ package Inbox;
 # An nginx and a Redis that queue GitHub's webhooks for an application. The
 # application is down until the first delivery, and then checks each request.
 #
-# Options: policy (the parameters of queues_backlog), keep, fifo, memory (the
-# project's limit) and maxmemory.
+# Options: policy (the parameters of queues_backlog, or "default"), keep, fifo,
+# memory (the project's limit) and maxmemory.
 
 use strict;
 use warnings;
@@ -72,7 +72,7 @@ sub directives {
     return join "\n",
         "upstream app { server 127.0.0.1:$self->{port}; keepalive 64; }",
         'queues_backlog_path %%DIR%%/backlog keep=' . ($self->{keep} // '1h') . ';',
-        "queues_backlog acme/shop $self->{policy};",
+        $self->{policy} eq 'default' ? () : "queues_backlog acme/shop $self->{policy};",
         $self->{memory} ? "queues_project_limit acme/shop memory=$self->{memory};"
                         : (),
         'queues_queue acme/shop/inbox push=app retry=5s max_concurrency=32'

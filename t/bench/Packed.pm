@@ -16,7 +16,7 @@ use Figures;
 use GitHub;
 use Inbox;
 
-my @MODES = qw/off compress disk/;
+my @MODES = qw/off default compress disk/;
 my $KEEP_SECONDS = 5;
 
 sub at_most {
@@ -27,11 +27,11 @@ sub at_most {
 }
 
 sub capacity {
-    my %target = (compress => 650, disk => 10_000);
+    my %target = (default => 600, compress => 650, disk => 10_000);
 
     for my $mode (@MODES) {
         my $inbox = Inbox->new(memory => '2m',
-            policy => $mode eq 'off' ? $mode : "$mode after=64k");
+            policy => $mode =~ /off|default/ ? $mode : "$mode after=64k");
         my $accepted = $inbox->fill;
         my $target = $target{$mode};
 
@@ -49,8 +49,8 @@ sub capacity {
 sub sizes {
     my $examples = @{ GitHub::examples() };
     my $count = 30 * $examples;
-    my %target = (standard => { compress => 3200, disk => 100 },
-                  FIFO => { compress => 3200, disk => 300 });
+    my %target = (standard => { default => 3200, compress => 3200, disk => 100 },
+                  FIFO => { default => 3200, compress => 3200, disk => 300 });
 
     row("Mean body of $examples examples",
         values => [at_most('%.0f bytes', GitHub::mean_size())]);
@@ -119,13 +119,13 @@ sub costs {
         $inbox->add_webhooks(4 * rounds() * $count);
     }
 
-    for my $step (['Send', 'add_webhooks', 1.3, 3], ['Deliver', 'deliver']) {
+    for my $step (['Send', 'add_webhooks', 1.3, 1.3, 3], ['Deliver', 'deliver']) {
         my ($name, $method, @targets) = @$step;
         my ($plain, @packed) = alternate($method, $count, @inboxes);
 
         cost_row("$name a webhook, `off`", $plain);
         cost_row("$name a webhook, `$MODES[$_ + 1]`", $packed[$_], $plain, '`off`',
-                 $targets[$_]) for 0, 1;
+                 $targets[$_]) for 0 .. $#packed;
     }
 
     for my $inbox (@inboxes) {

@@ -122,13 +122,14 @@ sub waiting {
 
     bytes_row('Message', $plain);
 
-    # The allocator rounds up some of these sizes much more than others.
+    # The allocator rounds up some of these sizes much more than others.  Packed.pm has
+    # those that are compressed.
 
     bytes_row("Message of $_ bytes", growth($ITEMS, sub {
         my $body = 'x' x ($_ - 2);
 
         send_all(new_queue(), sub { body => $body });
-    })) for 40, 500, 1000, 2100, 8300, 10_000;
+    })) for 40, 500, 1000, 1300, 2040;
 
     for my $case (
         ['Delayed', {}, sub { delaySeconds => 900 }],

@@ -21,7 +21,7 @@ use Figures;
 
 my $WEBHOOKS = $ENV{BENCH_SPOOLED} || 100_000;
 my $TENTH = int($WEBHOOKS / 10);
-my $PADDING = 'x' x 2034;
+my $PADDING = Bench::varied_json(2034);
 
 sub with_server {
     my ($code) = @_;

@@ -136,8 +136,8 @@ const ngx_queues_api_family_t
     /* See [Backlogs](docs/operate/backlog.md). */
     ngx_queues_family(BACKLOG_PACKED, counter,
         "queues_backlog_packed_total", "form",
-        "Messages that `queues_backlog` stored compressed in Redis (`record`) "
-        "or on disk (`file`)."),
+        "Messages of long queues that `queues_backlog` stored compressed in "
+        "Redis (`record`) or on disk (`file`)."),
 
     ngx_queues_family(BACKLOG_ERRORS, counter,
         "queues_backlog_errors_total", "reason",
