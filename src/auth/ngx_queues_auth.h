@@ -33,8 +33,8 @@ ngx_int_t ngx_queues_auth_add_queen_location(ngx_conf_t *cf,
     ngx_queues_conf_loc_t *qlcf);
 
 /*
- * Loads what queues_api_keys and queues_jwt_key name into qmcf.  NGX_ERROR
- * after an [emerg].
+ * Loads the API keys, the SQS credentials and the JWT keys into qmcf.
+ * NGX_ERROR after an [emerg].
  */
 ngx_int_t ngx_queues_auth_load(ngx_conf_t *cf, ngx_queues_conf_main_t *qmcf);
 

@@ -1,6 +1,6 @@
 
 /*
- * JSON Web Tokens that the keys of queues_jwt_key have signed.
+ * JSON Web Tokens that a configured key or secret has signed.
  */
 
 #ifndef _NGX_QUEUES_AUTH_JWT_H_INCLUDED_

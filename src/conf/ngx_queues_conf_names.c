@@ -86,7 +86,7 @@ ngx_queues_conf_names_option(ngx_queues_conf_dns_t *dns, char *key, char *word)
 }
 
 
-/* A missing file means the system's defaults. */
+/* musl has no res_ninit().  A missing file means the system's defaults. */
 
 static ngx_int_t
 ngx_queues_conf_names_read(ngx_conf_t *cf, ngx_queues_conf_dns_t *dns)

@@ -110,7 +110,7 @@ typedef struct {
 
 
 typedef struct {
-    ngx_uint_t                        candidate;    /* for the next AUTH */
+    ngx_uint_t                        fallback;     /* try the previous one */
     ngx_uint_t                        sent;         /* versions of the */
     ngx_uint_t                        accepted;     /* password */
     ngx_uint_t                        renewing;     /* AUTH awaits its reply */

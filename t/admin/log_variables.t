@@ -21,7 +21,7 @@ my $secret = NgxQueues::Jwt->secret;
 my $s = NgxQueues::Server->new(
     workers => 2,
     keys => [sha256_hex($some) . ' some queues.messages.* o/p/open*'],
-    http => 'queues_jwt_key ' . $secret->public . ';' . <<'END',
+    http => $secret->directive . <<'END',
 log_format queues '$status|$queues_operation|$queues_queue|$queues_principal|'
                   '$queues_messages|$queues_error|$http_x_tag';
 log_format json escape=json '{"queue":"$queues_queue","tag":"$http_x_tag"}';

@@ -24,7 +24,7 @@ our %other = (
 
 our @all = ('*@*');
 our $base = '$TEST_NGINX_QUEUES ';
-our $keys = $base . join ' ', map { 'queues_jwt_key ' . $_->public . ';' }
+our $keys = $base . join ' ', map { $_->directive }
     values %key;
 
 # the same keys by name, and some for RS256 and HS512 only
@@ -237,8 +237,8 @@ main::times('^{"error":"unauthenticated","message":"[^<]+"}$', @::bad)
 --- http_config eval
 '$TEST_NGINX_REDIS'
 . ' queues_secret_file $TEST_NGINX_SECRET_FILE;'
-. ' queues_jwt_roles_claim https://example.com/roles; queues_jwt_key '
-. $::key{secret}->public . ';'
+. ' queues_jwt_roles_claim https://example.com/roles;'
+. $::key{secret}->directive
 --- request eval: ["GET $::q", "GET $::q", "GET $::q"]
 --- more_headers eval
 main::bearer(

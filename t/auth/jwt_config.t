@@ -28,10 +28,11 @@ sub file {
     return "queues_jwt_key $dir/$name;";
 }
 
+sub secret_file { return file(@_) =~ s/queues_jwt_key/queues_jwt_secret_file/r }
 sub jwks { 'queues_jwt_key ' . NgxQueues::Jwt::jwks(@_) . ';' }
 sub pem { slurp($key{$_[0]}->public) }
 
-my $good = file('good', "$secret\n");
+my $good = secret_file('good', "$secret\n");
 my $encrypted = NgxQueues::Jwt::openssl('pkey', '-in', $key{rsa}->private,
     '-aes-128-cbc', '-passout', 'pass:x');
 my $certificate = NgxQueues::Tls->new->files('localhost')->{certificate};
@@ -42,11 +43,19 @@ our @wrong = (
     ['queues_jwt_key;', 'invalid number of arguments in "queues_jwt_key"'],
     [file('huge', 'x' x 262145), 'of at most 262144 bytes'],
     [file('empty', ''), qq{"queues_jwt_key $dir/empty" is empty}],
-    [file('blank', " \n\n"), 'write a secret, public keys in PEM or a JWKS'],
-    [file('short', ('x' x 31) . "\n"), 'is a secret of less than 32 bytes: '
+    [file('blank', " \n\n"), 'write public keys in PEM or a JWKS'],
+    [file('secret', "$secret\n"), 'use "queues_jwt_secret_file" for an HMAC secret'],
+
+    [secret_file('nothing', ''), qq{"queues_jwt_secret_file $dir/nothing" is a secret of less}],
+    [secret_file('short', ('x' x 31) . " \n"), 'is a secret of less than 32 bytes: '
      . 'generate one with "openssl rand -base64 48"'],
-    [file('two', "$secret\n$secret\n"), 'is not one line of text'],
-    [file('binary', "\0\xff" x 32), 'a binary secret in "k" of a JWKS'],
+    [secret_file('two', "$secret\n$secret\n"), 'is not one line of text'],
+    [secret_file('binary', "\1\xff" x 32), 'a binary secret in "k" of a JWKS'],
+    [secret_file('jwks', "\xef\xbb\xbf" . JSON::PP::encode_json({ keys => [$jwk] })),
+     'is JSON or PEM, not a secret: use "queues_jwt_key"'],
+    [secret_file('pem_line', pem('ec') =~ s/\n/\\n/gr), 'is JSON or PEM'],
+    [$good . jwks('full', map { { %{ $key{ed25519}->jwk }, kid => "k$_" } } 1 .. 64),
+     qq{"queues_jwt_secret_file $dir/good" exceeds the limit of 64 keys}],
 
     [file('private', slurp($key{rsa}->private)), qq{key 1 of "queues_jwt_key }
      . qq{$dir/private" is a private key: extract the public key}],

@@ -24,7 +24,7 @@ my @good = map { my ($name, $alg) = @$_;
 
 my $s = NgxQueues::Server->new(
     http => 'large_client_header_buffers 4 32k; '
-            . join ' ', map { 'queues_jwt_key ' . $_->public . ';' } values %key);
+            . join ' ', map { $_->directive } values %key);
 my $q = NgxQueues::Queue->new($s);
 
 for my $bad (NgxQueues::BadTokens::list(\%key, \%other, @good)) {

@@ -16,7 +16,7 @@ use NgxQueues::Wait;
 
 my $key = NgxQueues::Jwt->secret;
 my $s = NgxQueues::Server->new(
-    http => 'queues_jwt_leeway 0; queues_jwt_key ' . $key->public . ';',
+    http => 'queues_jwt_leeway 0;' . $key->directive,
     server => 'location /v1/projects/ { queues_pubsub_api o; }'
               . ' location /api/v1/ { queues_queen_api o/p; }');
 

@@ -29,7 +29,7 @@ my $s = $clock->run(sub {
 
     NgxQueues::Server->new(workers => 2,
         keys => [sha256_hex('a.b.c') . ' dots * *'],
-        http => "queues_jwt_key $file; queues_jwt_leeway 0;");
+        http => "queues_jwt_secret_file $file; queues_jwt_leeway 0;");
 });
 my $q = NgxQueues::Queue->new($s);
 my @tokens;
@@ -75,8 +75,8 @@ is(statuses($t2), '200 ' x 7 . '200', 'another one is there');
 
 spurt($file, $text, 0600);
 my $jwks = NgxQueues::Jwt::jwks('set', $rsa->jwk(kid => 'r'));
-$s->configure(http => "queues_jwt_key $file; queues_jwt_leeway 0;"
-                      . ' queues_jwt_key ' . $two->public . ';'
+$s->configure(http => "queues_jwt_secret_file $file; queues_jwt_leeway 0;"
+                      . $two->directive
                       . " queues_jwt_key $jwks;");
 $s->reload(drained => 15);
 is(join(' ', map { status($_) } $t1, $t2, $t3), '200 200 200', 'three keys');

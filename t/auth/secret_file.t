@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# Which lines of queues_secret_file sign receipt handles, and which only verify.
+# A line of queues_secret_file is blank, a comment or one key.
 
 use strict;
 use warnings;
@@ -10,7 +10,7 @@ use Test::More;
 use NgxQueues::Process 'spurt';
 use NgxQueues::Queue;
 use NgxQueues::Server;
-use NgxQueues::TextForms qw/$BOM %UTF16/;
+use NgxQueues::TextForms '$BOM';
 
 my $server = NgxQueues::Server->new;
 my $queue = NgxQueues::Queue->new($server, visibilityTimeoutSeconds => 600);
@@ -44,38 +44,37 @@ sub message_under {
     return $queue->receive;
 }
 
-for (["$comment\n$secret\n", qr/line 1 .*comment/],
-     ["$BOM$secret\n", qr/line 1 .*byte order mark/],
-     ["# short\n\n$secret \n", qr/line 3 .*white space/],
-     [$UTF16{PowerShell}->($secret), qr/line 1 .*UTF-16/])
-{
-    my ($text, $warning) = @$_;
-    my ($message) = message_under($text);
+sub hex_line { return 'hex:' . unpack('H*', shift) . "\n" }
 
-    like(check($text), qr/warn.*$warning.*read-only key/, "warns: $warning");
-    load("$secret\n");
-    is($queue->ack($message), 'ok', 'the bare secret signs');
-}
+for my $line ($comment, "#$secret", "$BOM$secret", "$secret ") {
+    my ($message) = message_under(hex_line($line));
 
-for my $line ("#$secret", "# \1\xff$secret", 'x' x 31 . ' ') {
-    my ($message) = message_under("$line\n");
-
-    like(check("$line\n"), qr/warn.*line 1 .*byte for byte/, 'only candidate');
-    load("$secret\n");
-    is($queue->ack($message), 'invalid', 'unknown without the line');
     load("$line\n$secret\n");
-    is($queue->ack($message), 'ok', 'read-only next to a regular secret');
+    is($queue->ack($message), 'invalid', "the exact bytes of '$line' are no key");
+    load("$secret\n" . hex_line($line));
+    is($queue->ack($message), 'ok', 'unless they are given in hex');
 }
 
-like(check("$_\n"), qr/emerg.*is empty.*comment/, "no secret: '$_'")
-    for $comment, '#' x 40, ' ' x 40;
-like(check($UTF16{PowerShell}->('x' x 20 . "\n")), qr/emerg.*shorter than 32/,
-     'the minimum applies to the decoded secret');
-like(check("$comment\n$secret \n" x 8), qr/successful/,
-     'comments and read-only keys do not count as secrets');
-unlike(check("# short\r\n$secret\r\n\r\n"), qr/secret_file/, 'no warning');
+my ($message) = message_under("$BOM$comment\r\n\r\n \t$secret\xc2\xa0\xe2\x80\x8b\r\n");
+
+load('hex:' . uc unpack 'H*', $secret);
+is($queue->ack($message), 'ok', 'the trimmed line is the key');
+
+# Stored data depends on the set of spaces.
+
+($message) = message_under("\f$secret\x0b\n");
+load(hex_line("\f$secret\x0b"));
+is($queue->ack($message), 'ok', 'a form feed and a vertical tab belong to it');
+
+like(check("$_\n"), qr/emerg.*is empty.*comment/, "no secret: '$_'") for $comment, "#$secret", ' ' x 40;
+like(check("\n$_"), qr/emerg.*line 2 .*shorter than 32/, 'the minimum applies to the key')
+    for 'x' x 31 . ' ', hex_line('x' x 31), 'hex:';
+like(check("hex:$_" . '00' x 32), qr/emerg.*line 1 .*pairs of hex digits/, "not hex: '$_'") for '0', 'xy', '  ';
+like(check("$secret\0\n"), qr/emerg.*NUL bytes.*\n.*emerg.*keep a copy.*"hex:DIGITS"/, 'a binary secret');
+like(check("$secret\n" x 8 . hex_line($secret)), qr/emerg.*more than 8/, 'a line in hex counts as a secret');
+unlike(check("$comment\n$secret \n" x 8), qr/secret_file/, 'comments do not, and cause no warning');
 unlike($server->error_log, qr/s3cr3t/, 'no secret in the log');
 
-$server->finish(allow => [qr/queues_secret_file/]);
+$server->finish(allow => [qr/\[emerg\].*(?:queues_secret_file|keep a copy)/]);
 
 done_testing;

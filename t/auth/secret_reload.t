@@ -23,7 +23,7 @@ my $jwk = NgxQueues::Jwt->secret;
 my $jwks = NgxQueues::Jwt::jwks('keys', $jwk->jwk(kid => 'a'));
 
 my $s = NgxQueues::Server->new(redis => { password => $password },
-    http => 'queues_jwt_key ' . $jwt->public . "; queues_jwt_key $jwks;");
+    http => $jwt->directive . " queues_jwt_key $jwks;");
 
 is(NgxQueues::Queue->new($s)->counts, '0 0 0', 'it works');
 

@@ -65,7 +65,7 @@ is($c->run(qw/topics publish news/, '')->{status}, 2, 'nothing at all: usage');
 is($c->run(qw/topics publish news x -a a/)->{status}, 2, 'no attribute: usage');
 is($c->run(qw/topics publish none x/)->{status}, 3, 'no such topic: 3');
 
-my @lines = map { "line $_ \xff\0" } 1 .. 250;
+my @lines = map { "line $_ \xff\1" } 1 .. 250;
 
 spurt("$dir/lines", join "\n", @lines);
 $r = $c->ok(qw/topics publish news --lines --file/, "$dir/lines");

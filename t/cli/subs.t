@@ -89,7 +89,7 @@ for my $n (0 .. 3) {
     is($c->ok(qw/subs pull sub -ar/)->{out}, $data, "of $n bytes");
 }
 
-my @lines = map { "line $_ \xff\0" } 1 .. 1500;
+my @lines = map { "line $_ \xff\1" } 1 .. 1500;
 
 spurt("$dir/lines", join '', map { "$_\n" } @lines);
 $c->ok(qw/topics publish top --lines --file/, "$dir/lines");

@@ -144,6 +144,7 @@ for my $name (sort keys %UTF16) {
 
 like(run($lines[1], "a\nb\0\r\0\n\0")->{err}, qr/stdin:2: .*UTF-16/,
      'UTF-16 appended to UTF-8');
+like(run($lines[1], "a\0b and some text\n")->{err}, qr/stdin:1: .*NUL.*--jsonl/s, 'a single NUL');
 like(run($lines[0], "a\rb\r")->{err}, qr/lines end in CR/, 'CR line ends');
 is_deeply([map { $_->() } values %stored], [], 'rejected input is not stored');
 

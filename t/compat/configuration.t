@@ -141,7 +141,7 @@ queues_redis_certificate_key /etc/nginx/tls/privkey.pem;
 queues_secret_file /etc/nginx/queues.secret;
 queues_api_keys /etc/nginx/queues.keys;
 queues_sqs_credentials /etc/nginx/queues.sqs;
-queues_jwt_key /etc/nginx/queues.secret;
+queues_jwt_key /etc/nginx/sender.pem;
 queues_jwt_issuer https://login.example.com;
 queues_jwt_audience queues;
 queues_jwt_leeway 30s;
@@ -375,27 +375,34 @@ queues_redis "redis://queues:sesame@127.0.0.1:6379/3";
 queues_secret_file /etc/nginx/queues.secret;
 END
 
-subtest 'the one break: "queues_redis_replicas off" replaces the check no_replica_wait' => sub {
-    my $sentinel = 'queues_redis 127.0.0.1:26379; queues_redis_mode sentinel=queues;'
-                   . "queues_secret_file $etc/queues.secret;";
-    my $test = sub {
-        my ($module, $line) = @_;
+# Each break: the release's line, and what replaces it.
 
-        $server->configure(module => $module, http => "$sentinel $line");
+my $sentinel = 'queues_redis 127.0.0.1:26379; queues_redis_mode sentinel=queues;'
+               . "queues_secret_file $etc/queues.secret; queues_api_keys $etc/queues.keys;"
+               . localized('server { listen 127.0.0.1:8080; location / { queues_api; } }');
 
-        my ($loaded, $output) = $server->test_configuration;
+sub outcome {
+    my ($module, $line) = @_;
 
-        return $loaded ? 'loaded' : $output;
-    };
-    my ($former, $replacement) = ('queues_redis_accept no_replica_wait;', 'queues_redis_replicas off;');
+    $server->configure(module => $module, http => "$sentinel $line");
 
-    is($test->(release_module(), $former), 'loaded', 'the release accepts the check');
-    like($test->($ENV{NGX_QUEUES_MODULE}, $former), qr/\[emerg\].*"no_replica_wait"/,
-         'the current build rejects it');
-    is($test->($ENV{NGX_QUEUES_MODULE}, $replacement), 'loaded', 'and loads its replacement');
-    like($test->(release_module(), $replacement), qr/\[emerg\].*"queues_redis_replicas"/,
-         'which the release rejects');
-};
+    my ($loaded, $output) = $server->test_configuration;
+
+    return $loaded ? 'loaded' : $output;
+}
+
+for (['queues_redis_accept no_replica_wait;', 'queues_redis_replicas off;', 'no_replica_wait'],
+     ["queues_jwt_key $etc/queues.secret;", "queues_jwt_secret_file $etc/queues.secret;",
+      'queues_jwt_secret_file'])
+{
+    my ($former, $replacement, $named) = @$_;
+    my ($directive) = split ' ', $replacement;
+
+    is(outcome(release_module(), $former), 'loaded', "$named: the release loads the former line");
+    like(outcome($ENV{NGX_QUEUES_MODULE}, $former), qr/\[emerg\].*"$named"/, 'the current build rejects it');
+    is(outcome($ENV{NGX_QUEUES_MODULE}, $replacement), 'loaded', 'and loads its replacement');
+    like(outcome(release_module(), $replacement), qr/\[emerg\].*"$directive"/, 'which the release rejects');
+}
 
 loads_in_http('the lines that can precede the upgrade', <<'END');
 queues_redis 127.0.0.1:6379;

@@ -5,12 +5,12 @@
 use strict;
 use warnings;
 
-use Encode 'encode';
 use Test::More;
 
 use NgxQueues::Jwt;
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Queue;
+use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::TextForms qw/%SAVED %SPACED %UTF16/;
 use NgxQueues::Tls;
@@ -33,7 +33,7 @@ my @files = (
     [queues_redis_certificate_key => slurp($tls->{key})],
     [queues_push_trusted_certificate => slurp($tls->{ca})],
     [queues_oidc_key => slurp($rsa->private)],
-    [queues_jwt_key => slurp($hmac->public)],
+    [queues_jwt_secret_file => slurp($hmac->public)],
     [queues_jwt_key => slurp($rsa->public)],
     [queues_jwt_key => slurp(NgxQueues::Jwt::jwks('set', $ec->jwk))],
 );
@@ -51,7 +51,8 @@ sub node {
             map { "$files[$_][0] $dir/$_;" } 0 .. $#files);
 }
 
-my %forms = (%SAVED, %SPACED, %UTF16);
+my %forms = (%SAVED, %SPACED,
+             'a comment in Windows-1252' => sub { $_[0] =~ s/\A(?=[0-9a-f]{64} )/# B\xfcro\n/r });
 
 for my $name (sort keys %forms) {
     my $node = node($forms{$name});
@@ -62,24 +63,18 @@ for my $name (sort keys %forms) {
        "$name: same secret, API key and Redis credentials");
     is($node->client(key => $_->token($claims))->get($queue->path)->{status},
        200, "$name: $_->{alg} token") for $hmac, $rsa, $ec;
-    $node->finish(allow => [qr/read-only key|accepted too/]);
+    $node->finish;
 }
 
 my $node = node(sub { $_[0] });
 
 for my $i (0 .. $#files) {
     my ($directive, $text) = @{ $files[$i] };
-    my $utf16 = $UTF16{PowerShell}->($text);
-    my %damaged = (
-        'truncated' => substr($utf16, 0, -1),
-        $i ? () : ('UTF-32' => encode('UTF-32LE', "\x{feff}$text"),
-                   'lone surrogate' => "$utf16\0\xd8",
-                   'UTF-8 appended' => "${utf16}abc\n",
-                   'UTF-16 appended' => $text . $utf16),
-    );
+    my %rejected = ((map { $_ => $UTF16{$_}->($text) } keys %UTF16),
+                    'UTF-16 appended' => $text . $UTF16{PowerShell}->($text));
 
-    for my $name (sort keys %damaged) {
-        spurt("$dir/$i", $damaged{$name});
+    for my $name (sort keys %rejected) {
+        spurt("$dir/$i", $rejected{$name});
         like(($node->test_configuration)[1],
              qr/emerg.*"$directive".*UTF-16.*save it as UTF-8/,
              "$directive: $name");
@@ -90,10 +85,12 @@ for my $i (0 .. $#files) {
 
 $clean->finish;
 
-my $spaced = NgxQueues::Server->new(redis => { password => ' sesame ' });
+my $spaced = NgxQueues::RedisServer->new(password => ' sesame ', port => 1);
+my $by_url = NgxQueues::Server->new(
+    redis => 0, http => 'queues_redis redis://:%20sesame%20@127.0.0.1:' . $spaced->port . ';');
 
-is($spaced->client->get('/v1/organizations/o/projects/p/queues')->{status}, 200,
-   'a Redis password that really has surrounding spaces');
-$spaced->finish;
+is($by_url->client->get('/v1/organizations/o/projects/p/queues')->{status}, 200,
+   'a URL keeps the spaces around a Redis password');
+$by_url->finish;
 
 done_testing;

@@ -9,7 +9,9 @@ use NgxQueues::Jwt;
 use Test::Nginx::Socket 'no_plan';
 
 our ($key, $other_key) = map { NgxQueues::Jwt->ec } 1, 2;
+our @secrets = map { NgxQueues::Jwt->secret } 1 .. 3;
 
+$ENV{"TEST_NGINX_HMAC_$_"} = $secrets[$_]->public for 0, 1;
 $ENV{TEST_NGINX_PUBLIC_KEY} = $key->public;
 $ENV{TEST_NGINX_PRIVATE_KEY} = $key->private;
 
@@ -140,3 +142,26 @@ is a private key: extract the public key
 --- error_log
 [emerg]
 "queues_jwt_roles_claim" is empty
+
+
+
+=== TEST 11: queues_jwt_secret_file: accepts only the tokens that one of its secrets verifies
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_jwt_secret_file $TEST_NGINX_HMAC_0;
+    queues_jwt_secret_file $TEST_NGINX_HMAC_1;
+--- request eval: [("GET $::PROJECT/queues") x 3]
+--- more_headers eval
+[map { ::bearer($_) } @::secrets]
+--- error_code eval: [200, 200, 401]
+
+
+
+=== TEST 12: queues_jwt_secret_file: a public key
+--- http_config
+    $TEST_NGINX_QUEUES
+    queues_jwt_secret_file $TEST_NGINX_PUBLIC_KEY;
+--- must_die
+--- error_log
+[emerg]
+is JSON or PEM, not a secret: use "queues_jwt_key"

@@ -159,12 +159,20 @@ subtest 'a new secret and a new API key' => sub {
     my $handle = $e->curl("$url$P/queues/orders/messages/receive", $as->('worker'),
                           body('{}'))->{json}{messages}[0]{receiptHandle};
 
+    # As Windows saves the file, with the old key's line first and its hash in capitals.
+
+    my $keys = "$e->{dir}/etc/nginx/queues.keys";
+    my @lines = split /^/, slurp($keys);
+    my ($old) = grep { / worker / } @lines;
+
+    spurt($keys, join '', "\xef\xbb\xbf", $old =~ s/^(\w+)/\U$1/r, grep { $_ ne $old } @lines);
+
     $step->('remove the old key', qr/^HASH=/);
     like($step->('try the old key', qr/^curl -i .*worker\.key/), qr{^HTTP/1.1 401 },
          'the old key is rejected');
     is($send->('worker-new'), 201, 'the new key still works');
     is($acknowledge->($handle), 'ok', 'so does a handle from the old key');
-    is((stat "$e->{dir}/etc/nginx/queues.keys")[2] & 077, 0,
+    is((stat $keys)[2] & 077, 0,
        'the key file stays private');
     $e->finish;
 };

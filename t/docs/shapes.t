@@ -30,7 +30,7 @@ my $jwt = NgxQueues::Jwt->secret;
 my ($directives) = block('docs/security.md', qr/queues_jwt_issuer/)
     =~ /^http \{\n(.*)^\}/ms;
 
-$directives =~ s{/etc/nginx/queues\.jwks}{$jwt->public}e or die;
+$directives =~ s{/etc/nginx/queues\.jwks}{NgxQueues::Jwt::jwks('keys', $jwt->jwk)}e or die;
 
 my $backlog = temp_dir() . '/backlog';
 my $p = NgxQueues::Push->new(

@@ -47,8 +47,8 @@ my $admin = $server->client(timeout => 60);
 sub configure {
     my ($text) = @_;
 
-    $server->configure(http => 'queues_redis_timeout 60s; queues_push_allow_localhost on; queues_jwt_key '
-        . $issuer->public . ';' . "$APPLICATION$text" =~ s/:(\d{4})\b/:$port{$1}/gr =~ s/reply=30s/reply=5m/gr);
+    $server->configure(http => 'queues_redis_timeout 60s; queues_push_allow_localhost on;'
+        . $issuer->directive . "$APPLICATION$text" =~ s/:(\d{4})\b/:$port{$1}/gr =~ s/reply=30s/reply=5m/gr);
 
     return $server->reload(drained => 60);
 }

@@ -29,7 +29,7 @@ END
 
 my $server = NgxQueues::Server->new(tls => 1, http2 => 1, http => <<"END",
 $upstream
-queues_jwt_key ${\ $issuer->public };
+${\ $issuer->directive }
 queues_queue acme/shop/inbox push=app dead_letter=failed max_receives=2;
 queues_queue acme/shop/ordered fifo push=app;
 queues_queue acme/shop/routed push=routed;

@@ -92,12 +92,15 @@ fuzz_init(void)
     long         len;
     char        *pem;
     EVP_PKEY    *rsa;
+    ngx_str_t    secret = ngx_string(FUZZ_SECRET);
+    const char  *error;
     fuzz_key_t  *key;
 
     fuzz_keys = ngx_queues_base_jwt_keys_create();
     fuzz_assert(fuzz_keys);
 
-    fuzz_add(FUZZ_SECRET, sizeof(FUZZ_SECRET) - 1);
+    fuzz_assert(ngx_queues_base_jwt_secret_add(fuzz_keys, &secret, &error)
+                == NGX_OK);
     fuzz_add(FUZZ_JWKS, sizeof(FUZZ_JWKS) - 1);
 
     rsa = NULL;

@@ -123,41 +123,46 @@ fuzz_use(ngx_queues_base_jwt_keys_t *keys)
 }
 
 
-/* a file that is one secret: its line, if that is long enough and a text */
+/* A file has keys or a secret, never both.  A secret is one line of text. */
 
-static void
-fuzz_secret(ngx_queues_base_jwt_keys_t *keys, ngx_uint_t before, ngx_int_t rc,
-    ngx_str_t *file)
+static ngx_int_t
+fuzz_add(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *file, const char **error,
+    ngx_uint_t *number)
 {
     size_t      i;
-    ngx_str_t   line;
-    ngx_uint_t  good;
+    ngx_int_t   rc;
+    ngx_uint_t  before, good;
 
-    for (i = 0; i < file->len && file->data[i] <= ' '; i++) { /* void */ }
+    before = keys->nkeys;
 
-    if (i == file->len || file->data[i] == '{'
+    if ((file->len && file->data[0] == '{')
         || memmem(file->data, file->len, "-----BEGIN ", 11))
     {
-        return;
+        fuzz_assert(ngx_queues_base_jwt_secret_add(keys, file, error)
+                    == NGX_ERROR);
+
+        return ngx_queues_base_jwt_keys_add(keys, file, error, number);
     }
 
-    line = *file;
-    line.len -= (line.data[line.len - 1] == '\n');
-    line.len -= (line.len && line.data[line.len - 1] == '\r');
+    fuzz_assert(ngx_queues_base_jwt_keys_add(keys, file, error, number)
+                == NGX_ERROR);
 
-    good = (line.len >= 32 && before < NGX_QUEUES_BASE_JWT_KEYS
-            && ngx_queues_base_jwt_not_secret(&line) == NULL);
+    good = (file->len >= 32 && before < NGX_QUEUES_BASE_JWT_KEYS);
 
-    for (i = 0; i < line.len; i++) {
-        good &= (line.data[i] >= ' ' && line.data[i] != 0x7f);
+    for (i = 0; i < file->len; i++) {
+        good &= (file->data[i] >= ' ' && file->data[i] != 0x7f);
     }
+
+    rc = ngx_queues_base_jwt_secret_add(keys, file, error);
 
     fuzz_assert(rc == (good ? NGX_OK : NGX_ERROR));
 
     if (good) {
         fuzz_assert(keys->nkeys == before + 1
-                    && fuzz_same(&keys->keys[before].secret, &line));
+                    && fuzz_same(&keys->keys[before].secret, file));
     }
+
+    return rc;
 }
 
 
@@ -173,7 +178,7 @@ fuzz_file(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *file)
     before = keys->nkeys;
     error = NULL;
 
-    rc = ngx_queues_base_jwt_keys_add(keys, file, &error, &number);
+    rc = fuzz_add(keys, file, &error, &number);
 
     if (rc == NGX_OK) {
         fuzz_assert(keys->nkeys > before
@@ -192,8 +197,6 @@ fuzz_file(ngx_queues_base_jwt_keys_t *keys, ngx_str_t *file)
     for ( /* void */ ; i < NGX_QUEUES_BASE_JWT_KEYS; i++) {
         fuzz_assert(memcmp(&keys->keys[i], &none, sizeof(none)) == 0);
     }
-
-    fuzz_secret(keys, before, rc, file);
 }
 
 

@@ -22,7 +22,7 @@ my $issuer = NgxQueues::Jwt->secret;
 # nginx's wall clock, by which the tokens expire
 
 my $clock = NgxQueues::Clock->new;
-my $server = NgxQueues::Server->new(workers => 2, timers => $clock, http => 'queues_jwt_key ' . $issuer->public . ';',
+my $server = NgxQueues::Server->new(workers => 2, timers => $clock, http => $issuer->directive,
     server => <<'END');
 location /echo/ {
     access_log %%DIR%%/echoes;

@@ -26,7 +26,7 @@ my $node = NgxQueues::Pubsub::server(auth => 1, http2 => 1, tls => 1,
 
 my $other = NgxQueues::Pubsub::server(auth => 1, http2 => 1, node_of => $node,
                                       http => <<"END");
-queues_jwt_key ${\ $signer->public };
+${\ $signer->directive }
 queues_jwt_leeway 0;
 
 server {

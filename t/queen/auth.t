@@ -28,8 +28,7 @@ my %keys = (
 
 my $s = NgxQueues::Queen::server(
     auth => 1,
-    http => 'queues_jwt_key ' . $secret->public . '; queues_jwt_key '
-            . $rsa->public . ';',
+    http => $secret->directive . $rsa->directive,
     keys => [map { sha256_hex("key-$_") . " p-$_ $keys{$_}" } sort keys %keys],
     locations => 'location / { queues_queen_api acme/shop; }'
         . ' location /v1/ { queues_api; }',

@@ -15,7 +15,7 @@ use NgxQueues::Queen;
 my $secret = NgxQueues::Jwt->secret;
 my $s = NgxQueues::Queen::server(
     auth => 1,
-    http => 'queues_jwt_key ' . $secret->public . ';',
+    http => $secret->directive,
     keys => [sha256_hex('key-some') . ' some queen.* acme/shop/a*'],
 );
 

@@ -17,7 +17,7 @@ sub bearer { return 'Authorization: Bearer ' . $key->token({@_}) }
 add_block_preprocessor(sub {
     my ($block) = @_;
 
-    $block->set_value(http_config => '$TEST_NGINX_QUEUES queues_jwt_key $TEST_NGINX_JWT_KEY; '
+    $block->set_value(http_config => '$TEST_NGINX_QUEUES queues_jwt_secret_file $TEST_NGINX_JWT_KEY; '
                                      . ($block->http_config // ''));
 
     return block_defaults($block);

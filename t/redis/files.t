@@ -60,8 +60,6 @@ for my $case (
     ['BOM', 'UTF-8', "\x{feff}", "\n"],
     ['CRLF', 'UTF-8', '', "\r\n"],
     ['blank lines', 'UTF-8', "\n", "\n\n"],
-    ['UTF-16LE', 'UTF-16LE', "\x{feff}", "\r\n"],
-    ['UTF-16BE', 'UTF-16BE', "\x{feff}", "\r\n"],
     ['white space', 'UTF-8', '  ', " \t\n  "])
 {
     my ($name, @format) = @$case;
@@ -79,8 +77,6 @@ for my $case (
 }
 
 for my $case (
-    (map { [$_, 'truncated UTF-16', "\xff\xfea\0b", qr/UTF-16/] }
-         sort keys %text),
     ['trusted_certificate', 'empty', '', qr/certificate 1 .*PEM/],
     ['trusted_certificate', 'truncated',
      substr($text{trusted_certificate}, 0, -100), qr/certificate 2 .*PEM/],

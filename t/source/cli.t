@@ -26,7 +26,7 @@ for my $file (@sources) {
         local $_ = $lines[$i];
 
         push @includes, "$file: $_"
-            if /^#include "(.*)"/ && $1 =~ m{^\.\./\.\./(?!base/.*_(?:version|json|credential)\.h)}
+            if /^#include "(.*)"/ && $1 =~ m{^\.\./\.\./(?!base/.*_(?:version|json|utf8|credential)\.h)}
                || m{^#include "\.\./(?:queues|topics|logs)/}
                || /^#include <(?:ngx_|hiredis)/;
 
@@ -44,7 +44,7 @@ for my $file (@sources) {
 cmp_ok(scalar @sources, '>', 0, 'there are sources');
 is("@prefix", '', 'files are named after the program');
 is(join("\n", @includes), '',
-   'no includes of nginx, another API, or the module except version, JSON and credential names');
+   'no includes of nginx, another API, or the module except version, JSON, UTF-8 and credential names');
 is(join("\n", @long_files), '', 'files have at most 450 lines');
 is(join("\n", @long_functions), '', 'functions have at most 100 lines');
 

@@ -40,7 +40,7 @@ sub new_node {
 
     my $node = NgxQueues::Spool->new(start => 0, workers => 1, redis => { clock => $clock },
                                      http => <<"HTTP", server => <<'SERVER' . ($location // ''));
-queues_jwt_key @{[ $jwt->public ]};
+@{[ $jwt->directive ]}
 queues_queue acme/shop/full fair_groups=on deduplication_window=1h;
 queues_queue acme/shop/archive;
 queues_queue acme/shop/content fifo content_deduplication=on;

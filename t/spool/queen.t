@@ -15,7 +15,7 @@ use NgxQueues::Spool;
 use NgxQueues::Wait;
 
 my $key = NgxQueues::Jwt->secret;
-my $spool = NgxQueues::Spool->new(workers => 1, http => 'queues_jwt_key ' . $key->public . ';',
+my $spool = NgxQueues::Spool->new(workers => 1, http => $key->directive,
     server => 'location /other/ { rewrite ^/other(.*) $1 break; queues_queen_api acme/other; }'
               . 'location /off/ { rewrite ^/off(.*) $1 break; queues_queen_api acme/shop; queues_spool off; }');
 my $token = $key->token(NgxQueues::Jwt::claims(roles => ['queen.*@acme/*'], sub => 'producer'));

@@ -221,13 +221,7 @@ static unit_token_t  unit_default_roles[] = {
 
 static unit_keys_t  unit_keys[] = {
     { "", 0, "is empty" },
-    { " \r\n\n", 0, "is empty" },
-    { SECRET, 0, NULL },
-    { SECRET "\n", 0, NULL },
-    { SECRET "\r\n", 0, NULL },
-    { "0123456789abcdef0123456789abcde\n", 0, "less than 32 bytes" },
-    { SECRET "\n" SECRET "\n", 0, "not one line of text" },
-    { SECRET "\t", 0, "not one line of text" },
+    { SECRET, 0, "is neither a JWKS nor PEM" },
     { SECRET "-----BEGIN nothing", 1, "is not PEM" },
     { "-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----\n", 1,
       "is not an RSA, EC" },
@@ -308,6 +302,23 @@ unit_text(const char *text)
     s.len = strlen(text);
 
     return unit_copy(&s);
+}
+
+
+static ngx_queues_base_jwt_keys_t *
+unit_load_secret(void)
+{
+    ngx_str_t                    secret = ngx_string(SECRET);
+    const char                  *error;
+    ngx_queues_base_jwt_keys_t  *keys;
+
+    keys = ngx_queues_base_jwt_keys_create();
+
+    if (ngx_queues_base_jwt_secret_add(keys, &secret, &error) != NGX_OK) {
+        unit_ok(0, error, &secret);
+    }
+
+    return keys;
 }
 
 
@@ -461,7 +472,7 @@ unit_table(unit_token_t *tokens, ngx_uint_t n,
     ngx_uint_t                   i;
     ngx_queues_base_jwt_keys_t  *keys;
 
-    keys = unit_load(SECRET);
+    keys = unit_load_secret();
 
     for (i = 0; i < n; i++) {
         token = unit_hs256(tokens[i].header, tokens[i].payload, SECRET);
@@ -514,7 +525,7 @@ unit_test_roles(void)
     ngx_queues_base_jwt_keys_t  *keys;
     ngx_queues_base_jwt_rules_t  rules;
 
-    keys = unit_load(SECRET);
+    keys = unit_load_secret();
 
     unit_shown(keys, unit_roles, UNIT_ROWS(unit_roles), &unit_rules);
 
@@ -558,7 +569,7 @@ unit_test_bounds(void)
     ngx_uint_t                   i, n;
     ngx_queues_base_jwt_keys_t  *keys;
 
-    keys = unit_load(SECRET);
+    keys = unit_load_secret();
 
     for (n = 64; n <= 65; n++) {
         p = payload + sprintf(payload, "{" EXP ",\"a\":{\"b\":[\"x\"");
@@ -627,7 +638,7 @@ unit_test_forms(void)
         "eyJhbGciOiJIUzI1NiJ9.e30.AAAA"
     };
 
-    keys = unit_load(SECRET);
+    keys = unit_load_secret();
 
     for (i = 0; i < UNIT_ROWS(forms); i++) {
         token = unit_text(forms[i]);
@@ -716,7 +727,7 @@ unit_test_keys(void)
     for (i = 0; i < 65; i++) {
         sprintf(text, SECRET "%d", (int) i);
         copy = unit_text(text);
-        rc = ngx_queues_base_jwt_keys_add(keys, &copy, &error, &number);
+        rc = ngx_queues_base_jwt_secret_add(keys, &copy, &error);
         free(copy.data);
 
         if (rc != NGX_OK) {
@@ -742,7 +753,7 @@ static void
 unit_test_kid(void)
 {
     ngx_str_t                    token;
-    ngx_uint_t                   i, number;
+    ngx_uint_t                   i;
     const char                  *error;
     ngx_queues_base_jwt_keys_t  *keys;
 
@@ -787,7 +798,7 @@ unit_test_kid(void)
     /* with a key that has no name: for names that nobody has */
 
     token = unit_text(SECRET);
-    (void) ngx_queues_base_jwt_keys_add(keys, &token, &error, &number);
+    (void) ngx_queues_base_jwt_secret_add(keys, &token, &error);
     free(token.data);
 
     token = unit_hs256("{\"alg\":\"HS256\",\"kid\":\"z\"}", "{" EXP "}",

@@ -1,5 +1,8 @@
 
-/* A time zone as a table of UTC offsets.  All times are in seconds. */
+/*
+ * A time zone as a table of UTC offsets.  All times are in seconds.
+ * localtime_r() does not fit: it has one zone per process, and reads files.
+ */
 
 #ifndef _NGX_QUEUES_BASE_ZONE_H_INCLUDED_
 #define _NGX_QUEUES_BASE_ZONE_H_INCLUDED_

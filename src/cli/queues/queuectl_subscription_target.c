@@ -156,7 +156,6 @@ queuectl_subscription_read_secret(queuectl_t *q, const char *flag,
     queuectl_reader_init(&reader, file, path, mode);
 
     valid = queuectl_reader_next(&reader)
-            && strlen(reader.line) == reader.len
             && queuectl_buf_member_text(object, member, reader.line) != -1;
 
     if (valid) {

@@ -1,7 +1,7 @@
 
 /*
  * The reader for all text input: lines, JSON, settings and credentials. It
- * removes the byte order mark and the line ends, and rejects UTF-16.
+ * removes the byte order mark and the line ends, and rejects NUL bytes.
  */
 
 #ifndef QUEUECTL_READER_H_INCLUDED_

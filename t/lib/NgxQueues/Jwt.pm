@@ -4,6 +4,7 @@ package NgxQueues::Jwt;
 #
 #     my $key = NgxQueues::Jwt->rsa;        also ec, ed25519, secret, key(…)
 #     $key->public;                         a file: PEM, or the secret
+#     $key->directive;                      the line of nginx.conf that loads it
 #     $key->jwk(kid => 'a');                a hash of it for a JWKS
 #     NgxQueues::Jwt::jwks('name', { … });  a file with such hashes
 #     $key->token({ exp => … }, { kid => 'a' });
@@ -74,6 +75,12 @@ sub secret {
 
 sub public { $_[0]{file} . (defined $_[0]{secret} ? '' : '.pem') }
 sub private { "$_[0]{file}.key" }
+
+sub directive {
+    my ($self) = @_;
+
+    return (defined $self->{secret} ? 'queues_jwt_secret_file ' : 'queues_jwt_key ') . $self->public . ';';
+}
 
 sub jwk {
     my ($self, %more) = @_;

@@ -66,7 +66,7 @@ sub new {
 
     # what a broker of these folders is given at its start
 
-    spurt("$dir/etc/nginx/queues.jwt", 'a secret ' x 8 . "\n", 0600);
+    spurt("$dir/etc/nginx/queues.jwt", 'a-secret' x 8 . "\n", 0600);
     spurt("$dir/etc/nginx/queues.sqs", 'docs ' . 's3cr3t' x 7 . " docs * *\n", 0600);
 
     return $self;

@@ -1,7 +1,7 @@
 package NgxQueues::Scenarios::Secrets;
 
 # Version 0.1.0 took each line of queues_secret_file byte for byte, comments and byte order
-# marks included. What it encrypted under such a key stays readable.
+# marks included. What it encrypted under such a key stays readable after the manual's step.
 
 use strict;
 use warnings;
@@ -9,6 +9,7 @@ use warnings;
 use Encode 'encode';
 use Test::More;
 
+use NgxQueues::Docs::SecretFile 'upgraded';
 use NgxQueues::Process qw/slurp spurt/;
 use NgxQueues::Queen;
 use NgxQueues::Scenario;
@@ -56,7 +57,7 @@ for my $kind (keys %FILES) {
     }, check => sub {
         my ($note) = @_;
         my $hook = $note->{hook};
-        my $usual = use_secret_file($FILES{$kind});
+        my $usual = use_secret_file(upgraded($FILES{$kind}, $kind eq 'utf-16' ? qw/convert append/ : 'append'));
 
         is($hook->queue->ack(@{ $note->{held} }), 'ok', 'receipt handle');
         is(NgxQueues::Queen::data(queen->messages($hook->queue->name)), 'payload', 'encrypted payload');
