@@ -12,7 +12,7 @@ use NgxQueues::Process qw/slurp spurt/;
 
 my $top = $NgxQueues::Process::top;
 my $cli = NgxQueues::Cli->new;
-my $python = $ENV{DOCS_PYTHON} || '/usr/bin/python3';
+my $python = $ENV{DEBIAN_PYTHON} || '/usr/bin/python3';
 my $tables = $cli->run({ seconds => 300,
                          command => [$python, "$top/src/tools/docs.py", '--check'] });
 

@@ -18,10 +18,10 @@ my $home = temp_dir();
 my @blocks = blocks("$NgxQueues::Packages::PAGES/python.md");
 my $script = page_script('>', @blocks);
 
-# Using Debian's pip saves the seconds that it takes to install another.
+# Debian's pip and flit_core need no package index, and save the seconds that it takes to install others.
 
 $script =~ s{python3 -m venv}{/usr/bin/python3 -m venv --without-pip --system-site-packages};
-$script =~ s{pip install\K}{ --no-index};
+$script =~ s{pip install\K}{ --no-index --no-build-isolation};
 
 mkdir "$home/run";
 symlink "$NgxQueues::Process::top/src", "$home/src";

@@ -6,6 +6,7 @@
  */
 
 #include "fuzz.h"
+#include "text/ngx_queues_base_utf8.h"
 #include "url/ngx_queues_base_retry.h"
 
 
@@ -49,7 +50,7 @@ fuzz_members(ngx_queues_base_json_value_t *document,
 
 
 static ngx_uint_t
-fuzz_list(ngx_str_t *body, ngx_queues_base_json_value_t *list)
+fuzz_list(ngx_str_t text, ngx_queues_base_json_value_t *list)
 {
     uint64_t                       objects[FUZZ_DEPTH / 64];
     const char                    *error;
@@ -57,7 +58,9 @@ fuzz_list(ngx_str_t *body, ngx_queues_base_json_value_t *list)
     ngx_queues_base_json_iter_t    it;
     ngx_queues_base_json_value_t   document, value;
 
-    if (ngx_queues_base_json_parse_deep(body, objects, FUZZ_DEPTH, &document,
+    ngx_queues_base_utf8_skip_bom(&text);
+
+    if (ngx_queues_base_json_parse_deep(&text, objects, FUZZ_DEPTH, &document,
                                         &error)
         != NGX_OK
         || document.type != NGX_QUEUES_BASE_JSON_OBJECT
@@ -91,7 +94,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     rc = ngx_queues_base_failures(&body, &list);
 
     fuzz_assert(rc == NGX_OK || rc == NGX_DECLINED);
-    fuzz_assert((rc == NGX_OK) == fuzz_list(&body, &expected));
+    fuzz_assert((rc == NGX_OK) == fuzz_list(body, &expected));
 
     if (rc == NGX_OK) {
         fuzz_assert(list.type == NGX_QUEUES_BASE_JSON_ARRAY

@@ -232,13 +232,16 @@ client_max_body_size 2m;
 --- error_code eval
 [(400) x 24]
 --- response_body_like eval
-[('is UTF-16. Send UTF-8') x 12, ('is UTF-32. Send UTF-8') x 12]
+[('like UTF-16 or binary data. Send UTF-8') x 24]
 
-=== a UTF-8 byte order mark, also where a malformed body means the defaults
+=== a UTF-8 byte order mark is skipped
 --- request eval
-[@{ ::sends('abcd', sub { "\xef\xbb\xbf$_" }) },
- "POST /api/v1/lease/x/extend\n\xef\xbb\xbf" . '{"seconds":600}']
+::sends('abcd', sub { "\xef\xbb\xbf$_" })
 --- error_code eval
-[(400) x 4]
---- response_body_like eval
-[('starts with a byte order mark. Send UTF-8') x 4]
+[201, 200, 201]
+
+=== a second one is rejected, also where a malformed body means the defaults
+--- request eval
+"POST /api/v1/lease/x/extend\n" . "\xef\xbb\xbf" x 2 . '{"seconds":600}'
+--- error_code: 400
+--- response_body_like: starts with a byte order mark

@@ -106,19 +106,21 @@ git -C repository add .
 git -C repository -c user.name=test -c user.email=test\@example.com commit --quiet -m Test
 END
 
+# The wheel's name checks the version in pyproject.toml. t/docs/python.t installs a plain folder.
+
 my %source = (wheel => "clients/ngx_queues-$version-py3-none-any.whl",
-              folder => '--editable=repository/src/clients/python',
+              editable => '--editable=repository/src/clients/python',
               git => "git+file://$dir/repository#subdirectory=src/clients/python");
 
 for my $name (sort keys %source) {
     like(script_ok("pip installs from $name", $dir, <<"END"), qr/^ran 7$/m, 'and runs a job');
 /usr/bin/python3 -m venv --without-pip --system-site-packages from-$name
-from-$name/bin/python -m pip install --no-index --no-compile '$source{$name}'
+from-$name/bin/python -m pip install --no-index --no-build-isolation --no-compile '$source{$name}'
 from-$name/bin/python job.py
 END
 }
 
-ok(!glob("$dir/from-folder/lib/*/site-packages/ngx_queues"), 'an editable install copies nothing');
+ok(!glob("$dir/from-editable/lib/*/site-packages/ngx_queues"), 'an editable install copies nothing');
 
 is(slurp("$top/src/clients/$_/LICENSE"), slurp("$top/LICENSE"), "$_: the license is current")
     for qw/node python/;

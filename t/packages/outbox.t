@@ -43,7 +43,7 @@ sub stop_ok {
     return is(reap($pid), 0, 'the relay exits on SIGTERM') || diag($outbox->logged);
 }
 
-spurt($key_file, "# The relay's key\n$send_key\n");
+spurt($key_file, "\xef\xbb\xbf# The relay's key\r\n$send_key\r\n");
 
 my $relay = $outbox->relay(QUEUES_URL => "$tls_url/prefix/", QUEUES_CACERT => $server->ca,
                            QUEUES_KEY => '', QUEUES_KEY_FILE => $key_file);
@@ -223,6 +223,10 @@ subtest 'mistakes in the environment' => sub {
         is(reap($outbox->relay(@$_)), 1 << 8, "$_->[0] ends the relay");
         like($outbox->logged, qr/$_->[0].*\n\z/, 'which names it');
     }
+
+    spurt("$key_file.wide", "\xff\xfe" . $send_key =~ s/./$&\0/gr);
+    reap($outbox->relay(QUEUES_KEY_FILE => "$key_file.wide", QUEUES_KEY => ''));
+    like($outbox->logged, qr/not UTF-16\n\z/, 'the error names UTF-16');
 
     my $pid = $outbox->relay(QUEUES_URL => $tls_url);
 

@@ -161,7 +161,6 @@ refused('null among them', json("$good,null"));
 refused('no object', '[]');
 refused('no JSON', '{"messages":[}');
 refused('more behind it', json($good) . ' x');
-refused('a BOM', "\x{feff}" . json($good));
 refused('a raw control character', json("{\"data\":\"AA==\",\"attributes\":"
                                         . "{\"a\":\"\x01\"}}"));
 refused('bytes that are no UTF-8', do {

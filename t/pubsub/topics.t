@@ -116,7 +116,7 @@ my @wrong = (
         ['ingestionDataSourceSettings', '{"awsKinesis":{}}'],
         ['messageTransforms', '[{}]'], ['tags', '{"a":"b"}']),
     (map { [$_, qr/^Invalid JSON payload received/] }
-        '[]', '"a"', '1', 'null', '{', '{"a"}', '{} {}', "\xef\xbb\xbf{}",
+        '[]', '"a"', '1', 'null', '{', '{"a"}', '{} {}',
         qq/{"labels":{"a":"\xff"}}/, "\0"),
 );
 

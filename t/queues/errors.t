@@ -25,7 +25,7 @@ our @json = map { ["$send$_", 'invalid_json'] } (
     '{"body":"a","delaySeconds":+1}', '{"body":"a","delaySeconds":.5}',
     '{"body":"a","delaySeconds":1e}', '{"body":"a","delaySeconds":NaN}',
     "{'body':'a'}", '{body:"a"}', '{"body":"a"/**/}', '{"body" "a"}',
-    "\xef\xbb\xbf{\"body\":\"a\"}", '{"body":nul}', '{"body":TRUE}',
+    '{"body":nul}', '{"body":TRUE}',
     (map { "{\"body\":\"a${_}b\"}" } "\t", "\n", "\r", "\0", "\x01", "\x1f",
      "\xff", "\xc0\x80", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xe2\x82",
      "\x80"),

@@ -130,6 +130,14 @@ GET /
 
 
 
+=== a byte order mark does not hide a form's first parameter
+--- request eval
+"POST /a\n\xef\xbb\xbfDelaySeconds=900&Action=SendMessage&MessageBody=a"
+--- error_code: 400
+--- response_body_like: starts with a byte order mark
+
+
+
 === malformed JSON
 --- request eval
 [map { "POST /a\n$_" } '{', '[]', '{"MessageBody": 1}',

@@ -182,7 +182,7 @@ def create_queue(name: str, **settings: Any) -> None:
 def read_settings(name: str, url: str) -> dict[str, Any]:
     if not os.environ.get("SETTINGS"):
         return {}
-    with open(os.environ["SETTINGS"], encoding="utf-8") as file:
+    with open(os.environ["SETTINGS"], encoding="utf-8-sig") as file:
         settings = json.load(file)
     if not (isinstance(settings, dict)
             and isinstance(settings.get("target", {}), dict)):

@@ -56,10 +56,12 @@ def read_key() -> str:
     key = environment("QUEUES_KEY")
     if not key and (path := environment("QUEUES_KEY_FILE")):
         try:
-            text = Path(path).read_text(errors="replace")
+            text = Path(path).read_text("utf-8-sig", errors="replace")
         except OSError as error:
             raise ValueError(
                 f"Cannot read QUEUES_KEY_FILE: {error.strerror}") from None
+        if "\0" in text:
+            raise ValueError("QUEUES_KEY_FILE must be UTF-8, not UTF-16")
         key = re.sub("(?m)^# .*", "", text).strip()
     if not re.fullmatch("[!-~]*", key):
         raise ValueError("The key must be one word of printable ASCII")

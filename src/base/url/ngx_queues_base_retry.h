@@ -38,8 +38,8 @@ uint64_t ngx_queues_base_jitter(uint64_t ms, uint64_t max, uint32_t random);
 /*
  * The value of a Retry-After header: seconds, or an HTTP date (RFC 9110, 5.6.7,
  * all three forms) against now, seconds since 1970; a date that is past is 0.
- * Blanks around it are fine.  NGX_OK with *seconds, at most 86400; NGX_DECLINED
- * for anything else.
+ * Spaces around it are fine, and so is a sloppy date that strptime() accepts.
+ * NGX_OK with *seconds, at most 86400; NGX_DECLINED for anything else.
  */
 ngx_int_t ngx_queues_base_retry_after(ngx_str_t *value, int64_t now,
     int64_t *seconds);

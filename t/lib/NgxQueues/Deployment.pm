@@ -20,7 +20,7 @@ use Test::More;
 
 use NgxQueues::Client;
 use NgxQueues::Docs qw/block blocks/;
-use NgxQueues::Process 'spurt';
+use NgxQueues::Process qw/slurp spurt/;
 use NgxQueues::Wait;
 
 our $SITE = 'https://shop.example.com';
@@ -48,12 +48,13 @@ sub bring {
 
     my ($source, $packages) = ($version{source} // '.', $version{packages} // 'build/deb');
 
-    chomp(my $wheel = qx{python3 $top/$source/src/clients/python/build_backend.py $self->{dir}});
+    system("MAKEFLAGS= make -C $top/$source clients BUILD=$self->{dir} >$self->{dir}/clients.log 2>&1") == 0
+        or die "make clients failed:\n", slurp("$self->{dir}/clients.log");
 
     $self->{page} = "$source/docs/deploy.md";
     $self->sh('rm -f ./*.deb ./*.whl');
 
-    return $self->copy("$self->{dir}/$wheel", grep { !/-dbgsym_/ } glob "$top/$packages/*.deb");
+    return $self->copy(grep { !/-dbgsym_/ } glob "$self->{dir}/clients/*.whl $top/$packages/*.deb");
 }
 
 # The guide's block that matches
