@@ -90,23 +90,23 @@ queuectl_unescape_form(queuectl_buf_t *text, queuectl_buf_t *out)
     int     has_fields;
     char    byte;
     long    code;
-    size_t  i;
+    size_t  i, len;
 
     has_fields = memchr(text->data, '=', text->len) != NULL;
 
-    for (i = 0; i < text->len; i++) {
+    for (i = 0; i < text->len; i += len) {
         byte = text->data[i];
         code = byte == '%' ? queuectl_unescape_hex(text->data + i + 1, 2) : -1;
 
-        if (code >= 0) {
-            byte = (char) code;
-            i += 2;
+        if (code >= 0 || (byte == '+' && has_fields)) {
+            byte = code >= 0 ? (char) code : ' ';
+            len = code >= 0 ? 3 : 1;
+            queuectl_buf_add(out, &byte, 1);
 
-        } else if (byte == '+' && has_fields) {
-            byte = ' ';
+        } else {
+            len = 1 + strcspn(text->data + i + 1, "%+");
+            queuectl_buf_add(out, text->data + i, len);
         }
-
-        queuectl_buf_add(out, &byte, 1);
     }
 }
 
