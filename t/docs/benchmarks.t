@@ -91,12 +91,12 @@ my @node = column($node_cpu, qr/./, 1);
 my @python = column($python, qr/./, 1);
 my @webhooks = webhook_shares(qr/./);
 my @small = rabbitmq_ratios(qr/^200 bytes/);
-my @large = rabbitmq_ratios(qr/^10 KB/);
+my @large = rabbitmq_ratios(qr/^10 KB|^GitHub/);
 my @nats = map { nats_ratio($_) } map { ("Send $_", "Receive $_, then ack", "Ack and receive $_") } 1, 10;
 
 is_deeply(figure_rows($summary), [
     [ 'Server ÷ **RabbitMQ**, 200 bytes of JSON', readme_ratio(min @small) . ', in batches',
-      readme_ratio(max @small) . ', at 100 per second' ],
+      readme_ratio(max @small) . ', with separate acks' ],
     [ 'Server ÷ **RabbitMQ**, 10 KB of JSON', readme_ratio(min @large) . ', unbatched',
       readme_ratio(max @large) . ', in batches' ],
     [ "Server ÷ NATS JetStream $nats_version, one queue", readme_ratio(min @nats),
@@ -108,7 +108,8 @@ is_deeply(figure_rows($summary), [
       readme_ratio(max @webhooks) . ', with 1,000 new connections' ],
 ], "the README's tables");
 
-is_deeply([ (map { rabbitmq_ratios($_) } qr/^200.*batched/, qr/per second/, qr/^10 KB/), nats_ratio('Send 10'),
+is_deeply([ (map { rabbitmq_ratios($_) } qr/^200.*batched/, qr/separate/, qr/webhooks$/, qr/^10 KB, /),
+            nats_ratio('Send 10'),
             (map { column($node_cpu, $_, 1) } qr/batchSize/, qr/sequential/),
             map { webhook_shares($_) } qr/backlog/, qr/One event each/ ],
           [ min(@small), max(@small), min(@large), max(@large), max(@nats),

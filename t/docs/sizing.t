@@ -91,8 +91,10 @@ is_near($webhooks, 1e6 / redis_cost('10 KB: arrival', '10 KB: delivery'), 'webho
 
 my %bytes = map { $_->[0] => $_->[1] } table($sizing, 'A webhook inbox');
 
+$bytes{'`default`'} = $bytes{Default};
+
 is_near($bytes{$_}, result("Bytes per webhook, standard, $_", 'Result') =~ /(\d+)/,
-        "a webhook with $_") for '`off`', '`compress`';
+        "a webhook with $_") for '`off`', '`default`', '`compress`';
 
 # The few bytes of "disk" are measured most exactly in the largest backlog.
 
