@@ -32,10 +32,12 @@ sub client_under {
 for (['a comment, a BOM and spaces', "$BOM# secrets of the queues, the newest one first\r\n $secret\xc2\xa0\r\n"],
      ['binary', "\1\xff$secret\x80"],
      ['UTF-16', $UTF16{PowerShell}->("$secret\n"), 'convert'],
-     ['a leading "#"', "#$secret\r\n", 'append'],
-     ['too short without its space', 'x' x 31 . " \n", qw/append delete/],
-     ['binary with a NUL', "\xff\0$secret\x80", qw/append delete/],
-     ['a leading "hex:"', 'hex:' . 'ab' x 32 . "\n", qw/append delete/])
+     ['a leading "#"', "#$secret\r\n", qw/read append/],
+     ['too short without its space', 'x' x 31 . " \n", qw/read replace/],
+     ['binary with a NUL', "\xff\0$secret\x80", qw/read replace/],
+     ['above an older secret, done twice', "\xff\0$secret\x80\nold-$secret\n", (qw/read replace/) x 2],
+     ['lines that end in CR', "$secret\rold-$secret\r", qw/read replace/],
+     ['a leading "hex:"', 'hex:' . 'ab' x 32 . "\n", qw/read replace/])
 {
     my ($name, $text, @steps) = @$_;
 

@@ -80,6 +80,9 @@ for my $i (0 .. $#files) {
              "$directive: $name");
     }
 
+    spurt("$dir/$i", "# a comment\n$text\n" =~ tr/\n/\r/r);
+    like(($node->test_configuration)[1], qr/emerg.*"$directive".*lines that end in CR/, "$directive: CR");
+
     spurt("$dir/$i", $text);
 }
 

@@ -97,7 +97,7 @@ my @nats = map { nats_ratio($_) } map { ("Send $_", "Receive $_, then ack", "Ack
 is_deeply(figure_rows($summary), [
     [ 'Server ÷ **RabbitMQ**, 200 bytes of JSON', readme_ratio(min @small) . ', in batches',
       readme_ratio(max @small) . ', with separate acks' ],
-    [ 'Server ÷ **RabbitMQ**, 10 KB of JSON', readme_ratio(min @large) . ', unbatched',
+    [ 'Server ÷ **RabbitMQ**, about 10 KB of JSON', readme_ratio(min @large) . ', unbatched',
       readme_ratio(max @large) . ', in batches' ],
     [ "Server ÷ NATS JetStream $nats_version, one queue", readme_ratio(min @nats),
       readme_ratio(max @nats) . ', for sends in batches' ],

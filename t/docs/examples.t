@@ -133,16 +133,25 @@ subtest 'a new secret and a new API key' => sub {
 
     my @old = map { $receive->() } 1 .. 2;
 
+    # As an editor can save the file: with a byte order mark and a comment, and without a last line end.
+    my $file = "$e->{dir}/etc/nginx/queues.secret";
+    my $saved = "\xef\xbb\xbf# queues\n" . slurp($file) =~ s/\n\z//r;
+    my $remove = sub { $e->script('alone', block('docs/security.md', qr/# 3: alone/)) };
+
+    spurt($file, $saved, 0600);
+    $remove->();
+    is(slurp($file), $saved, 'the only secret is never removed');
+
     $e->script('below, then first', block('docs/security.md', qr/# 2: first/));
 
     my $new = $receive->();
 
     is($acknowledge->($old[0]), 'ok', 'a handle of the old line');
-    $e->script('alone', block('docs/security.md', qr/# 3: alone/));
+    spurt($file, slurp($file) . "\n# a comment\n", 0600);
+    $remove->();
     is($acknowledge->($old[1]), 'receipt_handle_invalid', 'its end');
     is($acknowledge->($new), 'ok', 'a handle of the new one');
-    is((stat "$e->{dir}/etc/nginx/queues.secret")[2] & 077, 0,
-       'the file is for its owner alone');
+    is((stat $file)[2] & 077, 0, 'the file is for its owner alone');
 
     my $step = sub { $e->script($_[0], block('docs/security.md', $_[1])) };
     my $as = sub { bearer(slurp("$e->{dir}/home/$_[0].key") =~ s/\n//r) };

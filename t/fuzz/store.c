@@ -22,15 +22,6 @@
 uint32_t  ngx_crc32_table256[256];
 
 
-/* as for a project without queues_backlog */
-
-ngx_int_t
-ngx_queues_store_pack(const ngx_queues_store_sending_t *send)
-{
-    return NGX_DECLINED;
-}
-
-
 static void
 fuzz_sent(ngx_queues_store_result_t *result)
 {
@@ -308,7 +299,7 @@ fuzz_send(u_char *operation)
         }
     }
 
-    return ngx_queues_store_send(&send);
+    return ngx_queues_store_send_start(&send);
 }
 
 

@@ -99,7 +99,7 @@ queuectl_unescape_form(queuectl_buf_t *text, queuectl_buf_t *out)
         code = byte == '%' ? queuectl_unescape_hex(text->data + i + 1, 2) : -1;
 
         if (code >= 0 || (byte == '+' && has_fields)) {
-            byte = code >= 0 ? (char) code : ' ';
+            byte = (char) (code >= 0 ? code : ' ');
             len = code >= 0 ? 3 : 1;
             queuectl_buf_add(out, &byte, 1);
 

@@ -114,8 +114,8 @@ sub _queue {
         my $folder = $folders->{ $name // '' };
         my $range = $folder && $folder->{holders}{$queue};
 
-        push @problems, "$queue has a packed message and version $version"
-            if $version ne '2';
+        push @problems, "$queue has a reference and version $version"
+            if $name && $version ne '2';
         push @problems, "$queue has a file in folder $name, but does not hold it"
             if $folder && !($range && $range->[0] <= $time && $time <= $range->[1]);
         push @problems, "$queue has the file $name/$file, which is not a survivor"

@@ -10,7 +10,7 @@ my @elsewhere = (
     (map { ['docs/deploy.md', $_, qr/./, 't/deb/deploy.t'] } qw/sh nginx yaml/),
     ['docs/install/install.md', 'sh', qr/./, 't/deb/packages.t'],
     ['docs/upgrading.md', 'sh', qr/^apt-get install/, 't/deb/packages.t'],
-    ['docs/upgrading.md', 'sh', qr/"\$NEW"/, 't/compat/secret_file.t'],
+    ['docs/upgrading.md', 'sh', qr/"\$(?:NEW|OLD)"/, 't/compat/secret_file.t'],
     (map { ['docs/install/docker.md', $_, qr/^services:|source=test/, 't/deb/image_networks.t'] } qw/sh yaml/),
     ['docs/install/docker.md', 'sh', qr/in_volumes/, 't/deb/image_data.t'],
     ['docs/install/docker.md', 'sh', qr/./, 't/deb/image_compose.t'],

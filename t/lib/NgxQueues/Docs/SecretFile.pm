@@ -2,7 +2,7 @@ package NgxQueues::Docs::SecretFile;
 
 # Runs the commands of "Secret file" in docs/upgrading.md, as printed, for line 1 of a file.
 #
-#     my $new_text = upgraded($old_text, qw/convert append delete/);
+#     my $new_text = upgraded($old_text, qw/convert read append/);
 
 use strict;
 use warnings;
@@ -14,7 +14,8 @@ use NgxQueues::Process qw/slurp spurt temp_dir/;
 
 our @EXPORT_OK = 'upgraded';
 
-my %STEPS = (copy => qr/^N=1 /, convert => qr/^iconv /, append => qr/^printf .*hex:/, delete => qr/^sed -i /);
+my %STEPS = (copy => qr/^N=1 /, convert => qr/^iconv /, read => qr/^HEX=/,
+             replace => qr/^sed -i .*hex:/, append => qr/^printf .*hex:/);
 
 sub upgraded {
     my ($text, @steps) = @_;

@@ -57,7 +57,7 @@ for my $kind (keys %FILES) {
     }, check => sub {
         my ($note) = @_;
         my $hook = $note->{hook};
-        my $usual = use_secret_file(upgraded($FILES{$kind}, $kind eq 'utf-16' ? qw/convert append/ : 'append'));
+        my $usual = use_secret_file(upgraded($FILES{$kind}, $kind eq 'utf-16' ? 'convert' : (), qw/read append/));
 
         is($hook->queue->ack(@{ $note->{held} }), 'ok', 'receipt handle');
         is(NgxQueues::Queen::data(queen->messages($hook->queue->name)), 'payload', 'encrypted payload');
