@@ -21,7 +21,7 @@ my @elsewhere = (
     ['docs/operate/backup.md', 'sh', qr/appendonlydir/, 't/deb/deploy_versions.t'],
     ['docs/operate/redis.md', 'sh', qr/appendonly|queues-trim-aof|queues-redis/, 't/deb/deploy_shared.t'],
     ['docs/troubleshooting.md', 'sh', qr/queues-trim-aof/, 't/docs/trim_aof.t'],
-    ['docs/security.md', 'sh', qr/head -n -1|worker(?:-new)?\.key/, 't/docs/examples.t'],
+    ['docs/security.md', 'sh', qr/# 2: first|# 3: alone|worker(?:-new)?\.key/, 't/docs/examples.t'],
     (map { ['docs/operate/availability.md', $_, qr/./, 't/systemd/sentinel.t'] } qw/sh ini/),
     ['docs/operate/backup.md', 'sh', qr/./, 't/deb/deploy.t'],
     ['docs/operate/cluster.md', 'sh', qr/--cluster import/, 't/stored/cluster.t'],
