@@ -17,8 +17,9 @@ my $MAXMEMORY = 32 << 20;
 my $redis = NgxQueues::RedisServer->new(port => 1, config => [
     '--maxmemory', $MAXMEMORY, qw/--repl-timeout 3600/]);
 my $server = NgxQueues::Server->new(
-    redis => $redis, accept => 'no_aof appendfsync memory_high slow_disk few_replicas replica_lag missing_replica global_keys secret_mismatch config_mismatch no_info',
-    http => 'queues_queue o/p/inbox;', server => <<'END');
+    redis => $redis, http => 'queues_queue o/p/inbox;',
+    accept => 'no_info no_aof appendfsync memory_high slow_disk few_replicas replica_lag missing_replica',
+    server => <<'END');
 location /v1/projects/ { queues_pubsub_api o; }
 location /api/ { queues_queen_api o/p; }
 location = /hook { queues_enqueue o/p/inbox; }

@@ -54,6 +54,14 @@ for my $kind (qw/standard fifo/) {
 
         is(count_messages(f('receive_many', $calls{$name}->("q$queue"))), 4,
            'also with redeliveries');
+
+        # Only a queue that has had a receive takes the fast path.
+
+        $queue = filled("$kind-$name-used", $kind, 9);
+        f('receive', "q$queue", 1, 600, 0, 9);
+
+        is(count_messages(f('receive_many', $calls{$name}->("q$queue"))), 4,
+           'and after another receive');
     }
 
     my @queues = map { filled("$kind-$_", $kind, 1) } 1 .. 8;
