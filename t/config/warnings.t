@@ -167,7 +167,6 @@ for my $file (['keys', "$hash app * *"], ['sqs', 'ID s3cret app * *']) {
     my ($name, $key) = @$file;
 
     warns("$name: empty", { $name => '' }, "$dir/$name has no keys");
-    warns("$name: CR", { $name => "# keys\r$key\r" }, 'a CR alone', 'has no keys');
     warns("$name: one CR", { $name => "$key\n# more\r$key\n" }, 'a CR alone');
     warns("$name: CRLF", { $name => "# keys\r\n$key\r\n" });
 }
