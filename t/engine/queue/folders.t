@@ -512,13 +512,14 @@ for_each_kind 'the format version' => sub {
     my $queue = create('q', kind => $kind);
 
     put_record($queue, @group);
-    is(backlog_keys(), "$root:bq", 'a record needs no folder');
+    is(version($queue) . backlog_keys(), 1, 'a record needs no folder and no version 2');
+    put_reference($queue, @group);
     f('queue_update', "q$queue", 'vt', 60);
     f('sqs_update', 1, 'Policy', '{}', 0, "q$queue", 'wait', 1);
     is(named('queue_get', "q$queue")->{wait} . version($queue), '12', 'updates keep it');
 
     $r->call('DEL', key('q', $queue));
-    put_record($queue, @group);
+    put_reference($queue, @group);
     is(named('queue_get', "q$queue")->{visibility} . version($queue), '602',
        'a send rebuilds lost settings');
 
@@ -531,9 +532,9 @@ for_each_kind 'the format version' => sub {
     $r->call('HSET', key('q', $queue), 'v', 1);
     pass_time(5);
     is(version($queue), 2, 'the copy corrects a settings hash of version 1');
-    consume($queue, 2);
+    consume($queue, 3);
     pass_time(5);
-    is(version($queue) . backlog_keys(), 1, 'it ends with the last message');
+    is(version($queue), 1, 'it ends with the last message');
     $r->damage;
 };
 
