@@ -161,9 +161,9 @@ sub declare {
 
 sub recorded_backlog {
     my ($name) = @_;
-    my $id = existing($name)->is('queue') =~ s/^que_//r;
+    my $queue = existing($name);
 
-    return $server->redis->command(HGET => "ngxq:{o/p}:q:$id", 'dq:mx') // 0;
+    return $queue->redis->call('HGET', $queue->key =~ s/:h:/:q:/r, 'dq:mx') // 0;
 }
 
 subtest 'a stored queue that nginx.conf declares' => sub {
