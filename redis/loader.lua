@@ -5,7 +5,7 @@
 
 local prefix, functions, sources = ...
 
-local handlers, Context, Quota, Report  -- set once all modules have run
+local handlers, Context, DefaultLimit, Quota, Report    -- set once all modules have run
 
 
 -- Runs every module, so that all hooks are in place.  Returns them by name.
@@ -85,7 +85,8 @@ local function start()
     end
 
     Context, Report = modules['lib.context'], modules['lib.report']
-    Quota, handlers = modules['lib.quota'], found
+    DefaultLimit, Quota = modules['lib.default_limit'], modules['lib.quota']
+    handlers = found
 end
 
 
@@ -104,7 +105,10 @@ local function apply_options(keys)
 end
 
 
-local function register(name, flags, is_keyless)
+local function register(name, flags, entry)
+    local is_keyless, adds_data = entry.keyless, not flags[1]
+    local is_of_project = not (is_keyless or entry.global)
+
     redis.register_function{
         function_name = prefix .. name,
         flags = flags,
@@ -124,6 +128,12 @@ local function register(name, flags, is_keyless)
                 apply_options(keys)
             end
 
+            if DefaultLimit.applies and is_of_project then
+                DefaultLimit.apply()
+            elseif adds_data then
+                DefaultLimit.expect_arguments(args)
+            end
+
             local reply = handlers[name](keys[1], args)
 
             return Context.damaged and Report.with_damage(reply) or reply
@@ -135,18 +145,18 @@ end
 for index = 1, #functions do
     local entry = functions[index]
 
-    register(entry.name, entry.flags, entry.keyless)
+    register(entry.name, entry.flags, entry)
 
     if entry.coalesced then
-        register(entry.name .. '_many', entry.flags)
+        register(entry.name .. '_many', entry.flags, entry)
     end
 
     if entry.once then
-        register(entry.name .. '_once', entry.flags)
-        register(entry.name .. '_once_many', entry.flags)
+        register(entry.name .. '_once', entry.flags, entry)
+        register(entry.name .. '_once_many', entry.flags, entry)
     end
 
     if entry.fallback then
-        register(entry.name .. '_read', { 'no-writes' })
+        register(entry.name .. '_read', { 'no-writes' }, entry)
     end
 end

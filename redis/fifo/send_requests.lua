@@ -5,6 +5,7 @@ local FifoRequests = ...
 local FifoSend, Lib = require('fifo.send'), require('lib.lib')
 local Report, Admission = require('lib.report'), require('queue.admission')
 local Packing, Records = require('backlog.packing'), require('queue.records')
+local Shares = require('lib.shares')
 local byte, find, sub = string.byte, string.find, string.sub
 local new_list = Lib.new_list
 
@@ -75,7 +76,7 @@ local function resend_request(send)
             words[index] = message.is_duplicate and '=' or '-'
         end
 
-        return Admission.check_fifo_backlog(queue, state, fresh)
+        return Admission.check_fifo_backlog(queue, state, fresh, Admission.share_of(send))
                or Packing.reply(queue, send, #fresh, words)
     end
 end
@@ -83,7 +84,12 @@ end
 
 local function admit_with_reserve(queue, state, fresh)
     return Admission.check_reserve(Admission.bytes(fresh))
-           or Admission.check_fifo(queue, state, fresh)
+           or Admission.check_fifo(queue, state, fresh, Shares.LARGE_INBOX)
+end
+
+
+local function admit_from_job(queue, state, fresh)
+    return Admission.check_fifo(queue, state, fresh, Shares.DRAIN)
 end
 
 
@@ -97,7 +103,8 @@ function FifoRequests.run(queue, send)
 
     local admit = send.packing and Packing.must_resend(queue, send.packing)
                   and resend_request(send)
-                  or send.reserve and admit_with_reserve or Admission.check_fifo
+                  or send.reserve and admit_with_reserve
+                  or send.from_job and admit_from_job or Admission.check_fifo
 
     return FifoSend.append(queue, send.messages, admit, send.slot and { send })
 end

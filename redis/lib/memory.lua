@@ -2,7 +2,7 @@
 -- writes a lot, or multiplies its input, checks here before its first write:
 --
 --     stored data + B          <= maxmemory
---     stored data + B * copies <= PEAK_SHARE * maxmemory
+--     stored data + B * copies <= Shares.PEAK * maxmemory
 --
 -- B is the size times ROUNDING.  copies is 1, or 3 with AOF or replication, or 4 with
 -- both.  A publish is checked above 1 MiB, counting all copies, and a Queen write above
@@ -13,14 +13,14 @@
 -- A cache keeps Redis at maxmemory.  Under a volatile-* policy, Redis rejects a
 -- write only when no expiring key is left, so a flood could evict the whole cache.
 -- That memory therefore counts as free only for a project with a memory limit,
--- and only while all projects together use less than CACHE_SHARE of maxmemory.
+-- and only while all projects together use less than Shares.CACHE of maxmemory.
 --
 -- INFO does not say how much can be evicted.  While evicted_keys is 0, as it also is
 -- after a restart, a failover or CONFIG RESETSTAT, the memory may be permanent data,
 -- whose writes would fail if webhooks filled Redis.  Projects then get only
 -- UNPROVEN_PART of that share:
 --
--- * Above STEPS_SHARE, they can together grow by 2.5% of maxmemory, counted from their
+-- * Above Shares.RESERVE, they can together grow by 2.5% of maxmemory, counted from their
 --   lowest total.  If a Redis of 1,000 MB passes 90% while they hold 60 MB, they can
 --   grow to 85 MB.  If they shrink to 40 MB, that limit falls to 65 MB.
 -- * While Redis is over half full, archive copies stop when the projects together
@@ -29,20 +29,14 @@
 local Memory = ...
 local Context, Footprint = require('lib.context'), require('lib.footprint')
 local Quota, Report = require('lib.quota'), require('lib.report')
+local DefaultLimit, Shares = require('lib.default_limit'), require('lib.shares')
 local try, format, match = redis.pcall, string.format, string.match
 local find, floor, max, min = string.find, math.floor, math.max, math.min
 
 local ROUNDING = 1.25           -- worst case of the allocator's size classes
-local PEAK_SHARE = 1.125        -- of maxmemory, with temporary buffers
-local CACHE_SHARE = 0.25        -- of maxmemory
-local UNPROVEN_PART = 0.1       -- of that share
-local EXEMPT_CEILING = 0.8      -- exempt bytes raise no share above this
+local UNPROVEN_PART = 0.1       -- of Shares.CACHE
 local POLICY_LIFETIME = 5000    -- ms for which a reading of the policy is used
 local MAX_LISTED = 1000         -- projects in the reply of check_projects
-
--- queues_enqueue, and work that grows Redis in steps, stop at this share of
--- maxmemory, which leaves room for other clients.
-Memory.STEPS_SHARE = 0.9
 
 Memory.SMALL_WRITE = 1048576    -- bytes that are not worth an INFO
 
@@ -58,7 +52,7 @@ local SHARE_USED = ' It has a volatile-* maxmemory-policy, and projects displace
 -- The bytes that projects may take from a cache; 0 without a volatile-* policy,
 -- and nil without INFO.
 local cache_share
-local is_in_reserve             -- with a cache share: Redis is above STEPS_SHARE
+local is_in_reserve             -- with a cache share: Redis is above Shares.RESERVE
 local policy_read_at = 0
 local evicted_at = 0            -- when evictions were last confirmed
 
@@ -79,24 +73,27 @@ local function stored_bytes(info)
 end
 
 
+-- Returns maxmemory and the stored bytes, if INFO has them.
 local function read_policy(info)
     local limit = type(info) == 'string' and field(info, 'maxmemory')
+    local stored = limit and stored_bytes(info)
 
     cache_share = limit and (find(info, '\nmaxmemory_policy:volatile-', 1, true)
-                             and floor(limit * CACHE_SHARE) or 0) or nil
-    is_in_reserve = (cache_share or 0) > 0
-                    and (stored_bytes(info) or 0) >= limit * Memory.STEPS_SHARE
+                             and floor(limit * Shares.CACHE) or 0) or nil
+    is_in_reserve = (cache_share or 0) > 0 and (stored or 0) >= limit * Shares.RESERVE
 
     if not is_in_reserve then
         Footprint.forget_growth()
     end
 
-    return limit
+    DefaultLimit.record(stored, stored and cache_share == 0 and limit > 0 and limit)
+
+    return limit, stored
 end
 
 
 -- Unlike a denied call, the check leaves no entry in the ACL log.
-local function refresh_policy()
+function Memory.refresh()
     local is_known, is_allowed = pcall(redis.acl_check_cmd, 'INFO')
 
     policy_read_at = Context.now()
@@ -109,7 +106,7 @@ function Memory.may_evict()
     local age = Context.now() - policy_read_at
 
     if age >= POLICY_LIFETIME or age < 0 then
-        refresh_policy()
+        Memory.refresh()
     end
 
     return cache_share ~= 0
@@ -137,7 +134,7 @@ end
 
 
 local function part_of(bytes, share, exempt)
-    return exempt and min(bytes * share + exempt, bytes * EXEMPT_CEILING) or bytes * share
+    return exempt and min(bytes * share + exempt, bytes * Shares.LARGE_INBOX) or bytes * share
 end
 
 
@@ -146,7 +143,7 @@ end
 local function allowed_total(share, exempt, is_proven)
     local bytes = cache_share * (is_proven and 1 or UNPROVEN_PART)
 
-    return share < Memory.STEPS_SHARE and part_of(bytes, share, exempt)
+    return share < Shares.RESERVE and part_of(bytes, share, exempt)
            or min(cache_share, Footprint.growth_base() + bytes)
 end
 
@@ -175,12 +172,11 @@ end
 -- Without maxmemory or without INFO, all three are infinite.  The fourth result
 -- is for Memory.is_other_project().
 -- by_copy: COPY writes them, so they do not pass through any buffer.
--- exempt: stored bytes that do not count toward a share below STEPS_SHARE.
+-- exempt: stored bytes that do not count toward a share below Shares.RESERVE.
 function Memory.free_memory(share, by_copy, exempt)
     local info = by_copy and try('INFO', 'memory')
                  or try('INFO', 'memory', 'persistence', 'replication')
-    local limit = read_policy(info)
-    local stored = limit and stored_bytes(info)
+    local limit, stored = read_policy(info)
 
     if not stored or limit == 0 then
         return math.huge, math.huge, math.huge
@@ -196,7 +192,7 @@ function Memory.free_memory(share, by_copy, exempt)
     -- Redis evicts only between calls, so the peak holds for displaced bytes too.
     local function fitting(data, displaced)
         local free = min(max(part_of(limit, share, exempt) - data, displaced),
-                         (limit * PEAK_SHARE - data) / copies)
+                         (limit * Shares.PEAK - data) / copies)
 
         return max(0, floor(free / ROUNDING))
     end
@@ -214,10 +210,9 @@ end
 
 -- Whether stored data takes more than a share of maxmemory, and no cache has made room yet.
 function Memory.is_above(share)
-    local info = try('INFO', 'memory')
-    local limit = read_policy(info)
+    local limit, stored = read_policy(try('INFO', 'memory'))
 
-    return limit and limit > 0 and (stored_bytes(info) or 0) > limit * share
+    return stored and limit > 0 and stored > limit * share
            and (cache_share == 0 or not has_evicted(Context.now()))
 end
 
@@ -240,7 +235,7 @@ end
 -- 1,000 of them.  share is 0 without a volatile-* policy or without INFO.
 -- Cost: an INFO, and O(projects).
 function Memory.check_projects()
-    refresh_policy()
+    Memory.refresh()
 
     return Footprint.append_roots({ cache_share or 0, Footprint.total(Context.now()) },
                                   MAX_LISTED)

@@ -2,7 +2,8 @@
 --
 -- Limits are not stored.  A node that has one declares the extra key
 -- "root:limit:MEMORY:QUEUES" with each call, and Context.limit is then set.
--- Callers test Context.limit first, so other projects pay nothing.
+-- lib/default_limit.lua sets it in a nearly full Redis.  Callers test Context.limit
+-- first, so other projects pay nothing.
 --
 -- A project's size is estimated from the hash root:u, as its last measurement
 -- ("bytes", finished "at") plus what was admitted since ("added" - "base").
@@ -19,7 +20,7 @@
 
 local Quota = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
-local Report = require('lib.report')
+local Report, Shares = require('lib.report'), require('lib.shares')
 local call, try, format = redis.call, redis.pcall, string.format
 local match = string.match
 local abs, floor, max, min = math.abs, math.floor, math.max, math.min
@@ -29,7 +30,7 @@ local TARGET = 1.04             -- a pass starts halfway to this
 local CEILING = 1.1             -- rejects without waiting for a measurement
 local CREDIT = 1 / 256          -- charged in advance, to save Redis commands
 
-local LASTING_SHARE = 0.5       -- of a project's memory: see advice()
+local LASTING_SHARE = 0.5       -- of a project's memory: see Quota.advice()
 local MAX_CREDIT = 262144       -- bytes
 local ROUNDING = 1.25           -- worst case of the allocator's size classes
 local RESOURCE_BYTES = 2048     -- an empty queue, topic, subscription or log
@@ -60,24 +61,6 @@ Quota.measure = false
 Quota.reclaim = false
 
 
--- Returns the limit that a key declares.
-function Quota.declared(key)
-    local limit = cached[key]
-
-    if limit then
-        return limit
-    end
-
-    local root, memory, queues = match(key, '^(.*):limit:(%d+):(%d+)$')
-
-    return remember(key, { root = root,
-                           memory = memory ~= '0' and tonumber(memory) or nil,
-                           queues = queues ~= '0' and tonumber(queues) or nil,
-                           credit = 0, stepped_at = 0, step_pause = STEP_PAUSE,
-                           passes = PASS_BURST, counted_at = 0 })
-end
-
-
 -- Returns the measured bytes, those admitted since, and the fields at, cost and
 -- pass: see maintenance/usage.lua.  A damaged hash reads as empty.
 local function read_usage(root)
@@ -88,6 +71,11 @@ local function read_usage(root)
            max(0, (tonumber(fields[2]) or 0) - (tonumber(fields[3]) or 0)),
            tonumber(fields[4]) or 0, min(tonumber(fields[5]) or 0, MAX_COST),
            fields[6]
+end
+
+
+local function credit_for(memory)
+    return max(0, min(memory * CREDIT, MAX_CREDIT))
 end
 
 
@@ -125,6 +113,7 @@ local function current_usage(root, limit, cost, memory)
         local pause = (is_full or is_near) and FULL_PAUSE or IDLE_PAUSE
 
         is_due = (is_near and recent > 0 and not is_full
+                  or measured_at < limit.uncharged_until
                   or abs(now - measured_at) >= max(pause, pass_cost * IDLE_FACTOR))
                  and take_pass(limit, pass_cost, now)
     end
@@ -152,7 +141,7 @@ end
 function Quota.charge(root, bytes)
     local key, limit = root .. ':u', Context.limit
 
-    if not limit.memory then
+    if not limit.check then
         return
     end
 
@@ -198,7 +187,7 @@ end
 
 -- Returns what a client can do about a full project.  Consuming does not help
 -- much if records that outlast their messages hold most of the memory.
-local function advice(root, measured)
+function Quota.advice(root, measured)
     local at, lasting = unpack(try('HMGET', root .. ':u', 'at', 'lasting'))
     local counted_at, ids, groups = match(lasting or '', '^(%d+) (%d+) (%d+)$')
 
@@ -212,63 +201,109 @@ local function advice(root, measured)
 end
 
 
--- Charges bytes that the caller is about to store, and returns false.  If they
--- do not fit, returns the error PROJECTLIMIT.  Wherever that can occur, PROJECTCAP
+-- The field check of a limit with "memory=".  Wherever PROJECTLIMIT can occur, PROJECTCAP
 -- replaces it if consuming messages cannot help.
-function Quota.admit(root, bytes)
+local function check_declared(root, limit, cost, share)
+    local memory = limit.memory * (share == Shares.DRAIN and Shares.DRAIN_FACTOR or 1)
+    local measured, recent = current_usage(root, limit, cost, memory)
+    local ceiling = memory * CEILING
+    local excess = max(measured + 1 - memory, measured + recent + cost - ceiling)
+
+    if excess <= 0 or cost <= ceiling and Quota.reclaim(root, excess, cost + credit_for(memory)) then
+        return false, memory
+    end
+
+    return Report.err(cost > memory and 'PROJECTCAP' or 'PROJECTLIMIT', format(
+        'The project uses about %.0f bytes and the request needs %.0f more, but its memory '
+        .. 'limit is %.0f bytes (queues_project_limit). %s, or ask the operator to raise '
+        .. 'the limit.', measured + recent, cost, limit.memory,
+        cost > memory and 'Send less per request' or Quota.advice(root, measured)))
+end
+
+
+-- Only a limit of memory has a check(root, limit, cost, share).  That returns an error if
+-- so many more bytes do not fit, or else false and the size that the project may have.
+function Quota.new_limit(root, check)
+    return { root = root, check = check, credit = 0, credit_share = 0, uncharged_until = 0,
+             stepped_at = 0, step_pause = STEP_PAUSE, passes = PASS_BURST, counted_at = 0 }
+end
+
+
+-- Returns the limit that a key declares.
+function Quota.declared(key)
+    local limit = cached[key]
+
+    if limit then
+        return limit
+    end
+
+    local root, memory, queues = match(key, '^(.*):limit:(%d+):(%d+)$')
+
+    limit = Quota.new_limit(root, memory ~= '0' and check_declared)
+    limit.memory = memory ~= '0' and tonumber(memory) or nil
+    limit.queues = queues ~= '0' and tonumber(queues) or nil
+
+    return remember(key, limit)
+end
+
+
+-- Charges bytes that the caller is about to store, and returns false.  If they do not fit,
+-- returns an error.  The optional share, of lib/shares.lua, stands for their sender.
+function Quota.admit(root, bytes, share)
     local limit, cost = Context.limit, bytes * ROUNDING
 
-    if cost < limit.credit then
+    share = share or Shares.LARGE
+
+    -- A sender that stops earlier must not use the credit of one that stops later.
+    local has_credit = share >= limit.credit_share
+
+    if has_credit and cost < limit.credit then
         limit.credit = limit.credit - cost
         return false
     end
 
-    if not limit.memory then
+    if not limit.check then
         return false
     end
 
-    local measured, recent = current_usage(root, limit, cost, limit.memory)
-    local credit, ceiling = min(limit.memory * CREDIT, MAX_CREDIT), limit.memory * CEILING
-    local excess = max(measured + 1 - limit.memory, measured + recent + cost - ceiling)
+    local problem, memory = limit.check(root, limit, cost, share)
 
-    if excess > 0 and (cost > ceiling or not Quota.reclaim(root, excess, cost + credit)) then
-        limit.credit = 0
-
-        return Report.err(cost > limit.memory and 'PROJECTCAP' or 'PROJECTLIMIT', format(
-            'The project uses about %.0f '
-            .. 'bytes and the request needs %.0f more, but its memory limit is '
-            .. '%.0f bytes (queues_project_limit). %s, or ask the operator to '
-            .. 'raise the limit.', measured + recent, cost, limit.memory,
-            cost > limit.memory and 'Send less per request'
-            or advice(root, measured)))
+    if problem then
+        limit.credit = has_credit and 0 or limit.credit
+        return problem
     end
 
+    local credit = credit_for(memory)
+
     Quota.charge(root, bytes + (credit - limit.credit) / ROUNDING)
-    limit.credit = credit
+    limit.credit, limit.credit_share = credit, share
 
     return false
 end
 
 
--- Whether more bytes would take the project above a share of its memory limit.
--- The optional exempt is stored bytes that do not count.
-function Quota.exceeds_share(root, bytes, share, exempt)
-    local limit, cost = Context.limit, bytes * ROUNDING
-
-    if not limit.memory then
-        return false
-    end
-
-    local memory = limit.memory * share + (exempt or 0)
+-- Whether the project is larger than a size, and its measured bytes.
+function Quota.exceeds(root, limit, memory, cost)
     local measured, recent = current_usage(root, limit, cost, memory)
 
-    return measured + cost > memory or measured + recent + cost > memory * CEILING
+    return measured + cost > memory or measured + recent + cost > memory * CEILING, measured
 end
 
 
--- Whether an error is PROJECTLIMIT or PROJECTCAP.
+-- Whether more bytes would take the project above a share of its "memory=".
+-- The optional exempt is stored bytes that do not count.
+function Quota.exceeds_share(root, bytes, share, exempt)
+    local limit = Context.limit
+
+    return limit.memory
+           and Quota.exceeds(root, limit, limit.memory * share + (exempt or 0), bytes * ROUNDING)
+end
+
+
+-- Whether an error is that of a project's limit, declared or default.
 function Quota.is_rejection(failure)
     return string.find(failure.err, 'QUEUES PROJECT', 1, true) ~= nil
+           or string.find(failure.err, 'QUEUES FULL', 1, true) ~= nil
 end
 
 

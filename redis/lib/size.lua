@@ -310,6 +310,30 @@ function Size.add(meter, key_type, key)
 end
 
 
+-- Adds many keys whose elements are alike.  It counts the elements of all, but measures only
+-- one key of each length up to a power of two, which also separates the encodings.
+function Size.add_similar(meter, key_type, prefix, suffixes)
+    local element_bytes = {}
+
+    for _, suffix in ipairs(suffixes) do
+        local length = tonumber(try(key_type.length, prefix .. suffix)) or 0
+        local _, class = math.frexp(length - 1)
+
+        if length > 0 and not element_bytes[class] then
+            local before = meter.bytes
+
+            Size.add(meter, key_type, prefix .. suffix)
+            element_bytes[class] = (meter.bytes - before) / length
+
+        elseif length > 0 then
+            meter.bytes = meter.bytes + floor(length * element_bytes[class])
+        end
+    end
+
+    meter.cost = meter.cost + #suffixes * COMMAND_COST
+end
+
+
 -- Adds the keys "root:TAG" + suffix, for a table of TAG → type.
 function Size.add_all(meter, types, root, suffix)
     for tag, key_type in pairs(types) do

@@ -84,7 +84,7 @@ end
 -- first element; the second is 0 if nothing was found and this round has more
 -- queues.  Its wake-up notification is d.
 -- If a whole round finds nothing, and the project's limit kept the group out of
--- a queue, the reply is PROJECTLIMIT.
+-- a queue, the reply is that limit's error.
 -- Cost: as of 50 log_pop.
 function Find.log_find(root, args)
     local space, task, group = unpack(args, 1, 3)

@@ -1,29 +1,45 @@
--- Logs: registers a consumer group, within the project's memory limit.
+-- Logs: registers a consumer group, and keeps many groups within the project's memory limit.
+--
+-- A group grows with each partition that it reads, and partitions can come after the group.
+-- So its cursors are charged when pops create them, and pops are checked too.
 
 local NewGroup = ...
 local Context, Quota = require('lib.context'), require('lib.quota')
 local Report, Lane = require('lib.report'), require('log.lane')
 local Log, LogQueue = require('log.log'), require('log.queue')
+local DefaultLimit, Shares = require('lib.default_limit'), require('lib.shares')
 local Recover = require('log.recover')
 local call, format = redis.call, string.format
 
--- Of the project's memory limit.  Sends alone can take it to 1.2, and a
--- restarted consumer with a new group must be able to read that backlog.
-local NEW_GROUP_SHARE = 1.25
+local FEW_GROUPS = 20           -- a log with so many can always be read to its end
+local GROUP_BYTES = 1024        -- of a group that has read little
 
 
--- Returns PROJECTLIMIT if the project has no room for another group.  Its
--- cursors are charged only when pops create them, since it may never read most
--- partitions.  Without its first group, a log could not be consumed at all.
-local function admit_group(log, is_first)
-    if not is_first and Quota.exceeds_share(log.p.root, 0, NEW_GROUP_SHARE) then
-        return Report.err('PROJECTLIMIT', format('The project uses over %g times '
-            .. 'its memory limit of %.0f bytes (queues_project_limit), so it '
-            .. 'cannot get another consumer group. Delete unused groups, or ask '
-            .. 'the operator to raise the limit. This group is new to "%s".',
-            NEW_GROUP_SHARE, Context.limit.memory,
-            (string.gsub(log.p.name, '%c', '?'))))
+-- Returns an error if the project has no room for further groups and cursors.
+local function rejection_of(log)
+    local limit = Context.limit
+
+    if not (limit.check and limit.check(log.p.root, limit, 0, Shares.DRAIN)) then
+        return
     end
+
+    local advice = format('Delete unused groups of "%s", which has too many for that memory',
+                          (string.gsub(log.p.name, '%c', '?')))
+
+    return not limit.memory and DefaultLimit.rejection(Shares.DRAIN, advice)
+           or Report.err('PROJECTLIMIT', format('The project uses over %g times its memory limit '
+               .. 'of %.0f bytes (queues_project_limit), so this group cannot start on more '
+               .. 'partitions. %s, or ask the operator to raise the limit.',
+               Shares.DRAIN_FACTOR, limit.memory, advice))
+end
+
+
+-- The same for a pop of a registered group.  It needs no room if it has read every partition.
+function NewGroup.check_pop(log, group)
+    Log.numbers(log)
+
+    return log.groups > FEW_GROUPS and call('HLEN', group.cursors) < log.lanes
+           and call('HLEN', log.p.groups) > FEW_GROUPS and rejection_of(log)
 end
 
 
@@ -45,9 +61,11 @@ function NewGroup.register(t, name, mode, from)
     call('ZCARD', LogQueue.groups(p.root))
     Log.numbers(t)
 
+    DefaultLimit.expect(GROUP_BYTES)
+
     local is_restored = listed and t.groups > group_count
-    local rejection = Context.limit and not is_restored
-                      and admit_group(t, group_count == 0)
+    local rejection = Context.limit and not is_restored and group_count >= FEW_GROUPS
+                      and rejection_of(t)
 
     if rejection then
         return nil, rejection

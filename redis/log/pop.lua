@@ -15,7 +15,8 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Convert, LogDue = require('log.convert'), require('log.due')
 local Gap, Lane = require('log.gap'), require('log.lane')
 local Lease, Log = require('log.lease'), require('log.log')
-local LogClock = require('log.clock')
+local DefaultLimit = require('lib.default_limit')
+local LogClock, NewGroup = require('log.clock'), require('log.new_group')
 local LogRepair, Quota = require('log.repair'), require('lib.quota')
 local RepairGroup, Start = require('log.repair_group'), require('log.start')
 local append_pair, new_list, call = Lib.append_pair, Lib.new_list, redis.call
@@ -298,8 +299,12 @@ end
 local function write(t, g, w)
     local new_cursors = Log.many('HSET', g.cursors, w.cursors, #w.cursors)
 
-    if Context.limit and w.cursors[1] and new_cursors > 0 then
-        Quota.charge(t.p.root, new_cursors * Log.CURSOR_BYTES)
+    if w.cursors[1] and new_cursors > 0 then
+        DefaultLimit.expect(new_cursors * Log.CURSOR_BYTES)
+
+        if Context.limit then
+            Quota.charge(t.p.root, new_cursors * Log.CURSOR_BYTES)
+        end
     end
 
     Log.many('ZADD', g.ready, w.due, #w.due)
@@ -374,6 +379,12 @@ function Pop.contact(c, t, name, pinned)
     end
 
     LogRepair.repair_group(t, name)
+
+    local rejection = Context.limit and NewGroup.check_pop(t, g)
+
+    if rejection then
+        return nil, rejection
+    end
 
     if not pinned then
         Start.settle_start(c, t, g)

@@ -26,6 +26,7 @@ local Filter, Publish = require('pubsub.filter'), require('pubsub.publish')
 local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
 local Keys, Limits = require('queue.keys'), require('queue.limits')
 local Quota, State = require('lib.quota'), require('queue.state')
+local Shares = require('lib.shares')
 local call, try, format = redis.call, redis.pcall, string.format
 local match, sub = string.match, string.sub
 local concat, table_remove, max = table.concat, table.remove, math.max
@@ -362,7 +363,7 @@ local function must_pause(plan, line)
     end
 
     return backlog * plan.limit >= Lib.BYTES
-           and Memory.free_memory(Memory.STEPS_SHARE) < Context.WORK
+           and Memory.free_memory(Shares.RESERVE) < Context.WORK
 end
 
 

@@ -15,6 +15,7 @@ local SubCall = require('pubsub.sub_call')
 local Topic, Hooks = require('pubsub.topic'), require('queue.hooks')
 local Keys, Message = require('queue.keys'), require('queue.message')
 local Totals = require('queue.totals')
+local Shares = require('lib.shares')
 local call, try, format = redis.call, redis.pcall, string.format
 local match, sub, concat = string.match, string.sub, table.concat
 local floor, max = math.floor, math.max
@@ -142,7 +143,7 @@ local function publish_if_fits(plan, topic, list)
     if #topic.fan + (topic.log and 1 or 0) > 1 then
         local bytes = Publish.fanout_bytes(plan.root, topic, list)
 
-        if bytes > Memory.free_memory(Memory.STEPS_SHARE) then
+        if bytes > Memory.free_memory(Shares.RESERVE) then
             if Context.now() >= warned_at + LATER then
                 warned_at = Context.now()
                 redis.log(redis.LOG_WARNING, format('ngx_queues: dead '

@@ -6,6 +6,7 @@ local Lib, Memory = require('lib.lib'), require('lib.memory')
 local Report, Catalog = require('lib.report'), require('pubsub.catalog')
 local Publish = require('pubsub.publish')
 local Quota = require('lib.quota')
+local DefaultLimit = require('lib.default_limit')
 local find, format, match = string.find, string.format, string.match
 local floor = math.floor
 
@@ -73,6 +74,8 @@ local function publish(root, args)
                               'Each subscription stores its own copy. Publish '
                               .. 'less per request or raise the limit.')
     end
+
+    DefaultLimit.expect(bound)
 
     local stored = Context.limit and Publish.fanout_bytes(root, topic, list)
     local rejection = stored and stored > 0 and Quota.admit(root, stored)

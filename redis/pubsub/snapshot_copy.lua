@@ -18,6 +18,7 @@ local Memory, Project = require('lib.memory'), require('lib.project')
 local Report, BringBack = require('lib.report'), require('pubsub.bring_back')
 local ReceiveNew = require('queue.receive_new')
 local Quota = require('lib.quota')
+local DefaultLimit, Shares = require('lib.default_limit'), require('lib.shares')
 local call, try, format = redis.call, redis.pcall, string.format
 local max, min = math.max, math.min
 
@@ -67,13 +68,13 @@ local function check_step(backlog, step_bytes, copied)
         return too_big(MAX_BYTES)
     end
 
-    local free, limit = Memory.free_memory(Memory.STEPS_SHARE)
+    local free, limit = Memory.free_memory(Shares.RESERVE)
 
     if step_bytes > free and copied > Context.WORK then
         return Report.err('FULL', format('Redis is full. The snapshot does not '
             .. 'fit in %.0f%% of the Redis maxmemory limit of %.0f bytes.%s '
             .. 'Acknowledge messages or raise maxmemory.',
-            Memory.STEPS_SHARE * 100, limit, Memory.cache_advice()))
+            Shares.RESERVE * 100, limit, Memory.cache_advice()))
     end
 end
 
@@ -165,6 +166,8 @@ local function copy_ordered(plan, id, limit)
         Memory.require_memory(bytes, 'Acknowledge messages or raise the limit.',
                               true)
     end
+
+    DefaultLimit.expect(bytes)
 
     local rejection = Context.limit and Quota.admit(plan.root, bytes)
 

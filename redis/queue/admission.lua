@@ -5,6 +5,7 @@ local Admission = ...
 local Context, Key = require('lib.context'), require('queue.key')
 local Memory, Report = require('lib.memory'), require('lib.report')
 local Quota, Lib = require('lib.quota'), require('lib.lib')
+local Shares = require('lib.shares')
 local call, format = redis.call, string.format
 local abs, max, min = math.abs, math.max, math.min
 
@@ -24,6 +25,18 @@ local reader                    -- see Memory.is_other_project()
 function Admission.room(queue, max_backlog)
     return max_backlog - call('XLEN', queue[Key.messages])
            - call('XLEN', queue[Key.delayed])
+end
+
+
+-- The share for Quota.admit(), if the options of a send give it another than the usual one.
+function Admission.share_of(send)
+    return send.reserve and Shares.LARGE_INBOX or send.from_job and Shares.DRAIN
+end
+
+
+-- How many messages a send with that share may add above a maxBacklog.
+function Admission.extra_room(max_backlog, share)
+    return share == Shares.DRAIN and math.ceil(max_backlog * (Shares.DRAIN_FACTOR - 1)) or 0
 end
 
 
@@ -55,8 +68,9 @@ end
 
 -- Returns an error if a FIFO queue has no room for the messages of a send, after
 -- its duplicates have been removed.
-function Admission.check_fifo_backlog(queue, state, messages)
+function Admission.check_fifo_backlog(queue, state, messages, share)
     local room = state.max_backlog and state.max_backlog - state.stored
+                                       + Admission.extra_room(state.max_backlog, share)
 
     return room and #messages > room
            and Admission.queue_full(queue, state.max_backlog, room, #messages)
@@ -64,9 +78,9 @@ end
 
 
 -- The same for the queue and its project.
-function Admission.check_fifo(queue, state, messages)
+function Admission.check_fifo(queue, state, messages, share)
     local problem = state.max_backlog
-                    and Admission.check_fifo_backlog(queue, state, messages)
+                    and Admission.check_fifo_backlog(queue, state, messages, share)
 
     if problem or not Context.limit then
         return problem or false
@@ -79,7 +93,7 @@ function Admission.check_fifo(queue, state, messages)
                 + #(message.key or '')
     end
 
-    return Quota.admit(queue.root, bytes)
+    return Quota.admit(queue.root, bytes, share)
 end
 
 
@@ -111,14 +125,14 @@ end
 
 local function read_credit(bytes)
     local now = Context.now()
-    local free, _, _, project = Memory.free_memory(Memory.STEPS_SHARE)
+    local free, _, _, project = Memory.free_memory(Shares.RESERVE)
 
     reader = project
 
     -- Newer servers count Lua's garbage as used memory.
     if bytes > free and abs(now - collected_at) >= COLLECT_PAUSE then
         collectgarbage()
-        free, collected_at = Memory.free_memory(Memory.STEPS_SHARE), now
+        free, collected_at = Memory.free_memory(Shares.RESERVE), now
     end
 
     credit, read_at, calls = min(free, bytes + Memory.SMALL_WRITE), now, 0
@@ -143,7 +157,7 @@ function Admission.check_reserve(bytes)
 
         return Report.err('RESERVE', format('Redis is full: queues_enqueue '
             .. 'stops at %.0f%% of maxmemory.%s Retry the request.',
-            Memory.STEPS_SHARE * 100, Memory.cache_advice()))
+            Shares.RESERVE * 100, Memory.cache_advice()))
     end
 
     credit = credit - bytes

@@ -21,16 +21,14 @@ local Lifetime, Report = require('lib.lifetime'), require('lib.report')
 local Admission, Keys = require('queue.admission'), require('queue.keys')
 local Memory, Records = require('lib.memory'), require('queue.records')
 local Footprint = require('lib.footprint')
+local Shares = require('lib.shares')
 local append_pair, call, try, match = Lib.append_pair, redis.call, redis.pcall, string.match
 local max, min = math.max, math.min
 
 FinishedStore.PREFIX = 'f:'     -- of its member in the maintenance schedule
 
 local MAX_BYTES = 67108864
-local SHARE = 0.25              -- of the project's limit, and of maxmemory
-local CROWDED = 0.75            -- of maxmemory: from here, records grow only to
-local CROWDED_PART = 1 / 32     -- this part of their cap
-local RESERVE_SHARE = 0.02      -- of maxmemory: what all projects' records may take above 90%
+local CROWDED_PART = 1 / 32     -- of their cap: what records may take above Shares.FINISHED
 local READING_LIFETIME = 100    -- ms for which a reading of free memory is used
 local OVERHEAD = 300            -- bytes of a record's field and index entry
 local REPLY_OVERHEAD = 100
@@ -320,12 +318,12 @@ local function read_cap()
     if math.abs(Context.now() - read_at) >= READING_LIFETIME or Memory.is_other_project(reader) then
         local _
 
-        read_at, free, maxmemory, _, reader = Context.now(), Memory.free_memory(CROWDED)
+        read_at, free, maxmemory, _, reader = Context.now(), Memory.free_memory(Shares.FINISHED)
     end
 
     local limit = Context.limit and Context.limit.memory or math.huge
 
-    return min(MAX_BYTES, SHARE * min(maxmemory, limit))
+    return min(MAX_BYTES, Shares.FINISHED_CAP * min(maxmemory, limit))
 end
 
 
@@ -338,7 +336,7 @@ local function crowded_room(root, own, added)
         return room, 0
     end
 
-    local reserve = maxmemory * RESERVE_SHARE
+    local reserve = maxmemory * Shares.FINISHED_RESERVE
     local others = max(0, Footprint.finished_total(Context.now()) - own)
     local share = reserve / (1 + Footprint.others_with_finished(root))
 
@@ -361,7 +359,7 @@ local function capacity_for(root, bytes)
     local room, others = crowded_room(root, own, bytes)
 
     -- The other projects give up their excess only at their next maintenance.
-    return min(capacity, max(own, min(room, 2 * maxmemory * RESERVE_SHARE - others)))
+    return min(capacity, max(own, min(room, 2 * maxmemory * Shares.FINISHED_RESERVE - others)))
 end
 
 
@@ -375,7 +373,9 @@ local function admit(store, all_records)
         records, bytes = within(all_records, capacity)
     end
 
-    if bytes == 0 or Context.limit and Quota.admit(root, bytes / ROUNDING) then
+    -- The default limit does not apply, since capacity_for() covers a crowded Redis.
+    if bytes == 0 or Context.limit and Context.limit.memory and Quota.admit(root, bytes / ROUNDING)
+    then
         return {}, 0
     end
 

@@ -1,7 +1,7 @@
 -- The fast paths to standard queues, for bodies that share their attributes and
 -- have no key, delay or copy.  Their requests can be merged, and need no records of
--- messages.  Errors of validation, packing and content-based deduplication are left
--- to queue/send_standard.lua.
+-- messages.  Errors of validation, packing, content-based deduplication and a running
+-- job's room above a maxBacklog are left to queue/send_standard.lua.
 
 local SendPlain = ...
 local Coalesce, Context = require('lib.coalesce'), require('lib.context')
@@ -10,6 +10,7 @@ local Append, SendStandard = require('queue.append'), require('queue.send_standa
 local Keys, Records = require('queue.keys'), require('queue.records')
 local Packing, Send = require('backlog.packing'), require('queue.send')
 local Settings, Waiters = require('queue.settings'), require('queue.waiters')
+local Shares = require('lib.shares')
 local call, concat, NUMBER = redis.call, table.concat, Send.NUMBER
 
 
@@ -78,7 +79,7 @@ local function handler(has_header, read_state)
         for index = 1, #requests do
             local request, first, attributes = requests[index], 3, ''
             local longest = NUMBER[request[2]]
-            local reserve, needs_fair, priority, packing
+            local reserve, from_job, needs_fair, priority, packing
 
             if has_header then
                 first = 5 + 2 * (NUMBER[request[3]] or 0)
@@ -86,7 +87,9 @@ local function handler(has_header, read_state)
 
                 for at = 4, first - 3, 2 do
                     if request[at] == 'reserve' then
-                        reserve = true
+                        reserve = Shares.LARGE_INBOX
+                    elseif request[at] == 'from_job' then
+                        from_job, is_fast = Shares.DRAIN, is_fast and not room
                     elseif request[at] == 'needs_fair' then
                         needs_fair = true
                     elseif request[at] == 'priority' then
@@ -103,7 +106,8 @@ local function handler(has_header, read_state)
                 and not (packing and Packing.is_involved(queue, packing))
             then
                 local problem = (reserve or Context.limit) and SendStandard.check_memory(
-                    queue, room, Admission.body_bytes(request, first, attributes), reserve)
+                    queue, room, Admission.body_bytes(request, first, attributes),
+                    reserve or from_job)
 
                 if room and not problem then
                     problem, room = take_room(queue, fields[2], room, request,
@@ -135,8 +139,9 @@ local function handler(has_header, read_state)
                 end
 
                 serve_in_sequence(target, {
-                    longest = longest, reserve = reserve, needs_fair = needs_fair,
-                    priority = priority, packing = packing, arrived = request.arrived
+                    longest = longest, reserve = reserve, from_job = from_job,
+                    needs_fair = needs_fair, priority = priority, packing = packing,
+                    arrived = request.arrived
                 }, request, first, attributes)
             end
         end

@@ -396,6 +396,8 @@ ngx_int_t ngx_queues_api_handle_limit(ngx_queues_api_t *api,
 /* As ngx_queues_base_handle_parse(); raw is the content of a JSON string. */
 ngx_int_t ngx_queues_api_handle_open(ngx_queues_api_t *api, ngx_str_t *raw,
     ngx_queues_base_handle_t *handle, u_char *buf);
+ngx_int_t ngx_queues_api_own_handle_open(ngx_queues_api_t *api, ngx_str_t *text,
+    ngx_queues_base_handle_t *handle, u_char *buf);
 
 
 /*

@@ -74,3 +74,22 @@ ngx_queues_api_handle_open(ngx_queues_api_t *api, ngx_str_t *raw,
 
     return NGX_ERROR;
 }
+
+
+/* The same for text that is not JSON, and a handle of the request's project. */
+
+ngx_int_t
+ngx_queues_api_own_handle_open(ngx_queues_api_t *api, ngx_str_t *text,
+    ngx_queues_base_handle_t *handle, u_char *buf)
+{
+    /* no handle has a backslash, which would start a JSON escape */
+
+    if (memchr(text->data, '\\', text->len)
+        || ngx_queues_api_handle_open(api, text, handle, buf) != NGX_OK
+        || !ngx_queues_text_equal(&handle->project, &api->project))
+    {
+        return NGX_ERROR;
+    }
+
+    return NGX_OK;
+}

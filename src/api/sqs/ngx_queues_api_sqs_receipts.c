@@ -57,12 +57,8 @@ ngx_queues_sqs_read_receipt(ngx_queues_sqs_t *sqs,
         return NGX_ERROR;
     }
 
-    /* the text is already decoded: a backslash must not start a JSON escape */
-
-    if (memchr(text->value.data, '\\', text->value.len)
-        || ngx_queues_api_handle_open(api, &text->value, &handle, buf)
-           != NGX_OK
-        || !ngx_queues_text_equal(&handle.project, &api->project))
+    if (ngx_queues_api_own_handle_open(api, &text->value, &handle, buf)
+        != NGX_OK)
     {
         return ngx_queues_sqs_invalid_handle(sqs);
     }
