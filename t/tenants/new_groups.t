@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# New consumer groups cannot take a project far past its memory limit.
+# Many consumer groups cannot take a project far past its memory limit.
 
 use strict;
 use warnings;
@@ -9,6 +9,7 @@ use List::Util 'sum0';
 use Test::More;
 
 use NgxQueues::Queen;
+use NgxQueues::RedisMemory 'has_compact_entries';
 use NgxQueues::Wait;
 
 my $PARTITIONS = 600;
@@ -28,7 +29,7 @@ sub used_share {
 sub estimate {
     my %usage = @{ $redis->call(HGETALL => "$ROOT:u") };
 
-    return $usage{bytes} + $usage{added} - $usage{base};
+    return ($usage{bytes} // 0) + $usage{added} - ($usage{base} // 0);
 }
 
 sub pop_as {
@@ -48,7 +49,10 @@ for my $log (@labeled) {
     $setup->pop($log, consumerGroup => $log eq $labeled[0] ? 'other' : 'known');
 }
 
+$setup->pop($labeled[0], consumerGroup => "idle-$_") for 2 .. 20;
 $setup->push('unread', 1);
+$setup->configure('orders');
+$setup->pop('orders', consumerGroup => "pod-$_") for 1 .. 80;
 $setup->push('orders', map { +{ partition => "p$_", payload => $_ } } 1 .. $PARTITIONS);
 
 subtest 'a group is charged for the partitions that it reads' => sub {
@@ -69,10 +73,6 @@ subtest 'a group is charged for the partitions that it reads' => sub {
     is($charge_of->('pinned', partition => 'p1'), 0, 'only once');
     is($charge_of->('slow', batch => 10, partitions => 10), 1000, 'for the ten of its first pop');
 
-    # Only a new group or a push starts another measurement.
-
-    wait_for { !$redis->call(HEXISTS => "$ROOT:u", 'pass') };
-
     my $before = estimate();
 
     $queen->post('consumer-groups/slow/queues/wide/seek', { timestamp => '2020-01-01T00:00:00Z' });
@@ -86,6 +86,21 @@ subtest 'a group is charged for the partitions that it reads' => sub {
 my ($groups, $response) = (0);
 
 while ($groups++ < 80) {
+    # The oldest groups alone must not stand for all.
+
+    if ($groups == 7) {
+        wait_for {
+            $redis->call(HDEL => "$ROOT:u", 'at');
+            pop_as('pod-80', 'orders', partition => 'missing');
+            !$redis->call(HEXISTS => "$ROOT:u", 'pass') && $redis->call(HEXISTS => "$ROOT:u", 'at');
+        };
+
+        my $ratio = estimate() / $LIMIT / used_share();
+
+        ok($ratio > 0.8 && $ratio < (has_compact_entries($redis) ? 1.7 : 1.25),
+           sprintf 'with six active groups of 80, the estimate is %.2f of the size', $ratio);
+    }
+
     do { $response = pop_as("pod-$groups", 'orders', batch => $PARTITIONS, partitions => $PARTITIONS) }
         while $response->{status} == 200;
 
@@ -110,14 +125,33 @@ subtest 'a new group' => sub {
 };
 
 subtest 'what still works' => sub {
-    $setup->push('orders', 'later');
-    is(status('pod-1', 'orders'), 200, 'a known group');
-    is(status('first', 'unread'), 200, "a log's first group");
+    $setup->push('orders', { partition => 'p1', payload => 'later' });
+
+    my @messages = $queen->messages('orders', consumerGroup => 'pod-1');
+
+    is(scalar @messages, 1, 'a group that has read every partition');
+    is(NgxQueues::Queen::words($queen->ack(\@messages, 'completed')), 'ok+released', 'its ack');
+    is(status("few-$_", 'unread'), 200, "a log's group $_") for 1 .. 20;
+    is(status('few-21', 'unread'), 429, 'but no further one');
+
+    $setup->pop('unread', consumerGroup => 'few-21', autoAck => 'true');
+    $setup->push('unread', { partition => 'new', payload => 1 });
+    is(status('few-1', 'unread'), 429, 'which would stop the others');
+    $queen->delete("consumer-groups/few-$_") for 2 .. 21;
+    is(status('few-1', 'unread'), 200, 'until groups are deleted');
     is(status('new', 'missing'), 204, 'a missing log is empty');
 
     $redis->call(HDEL => $_, 'pod-2') for @{ $redis->call(KEYS => "$ROOT:lg:*") };
     $redis->call(DEL => @{ $redis->call(KEYS => "$ROOT:lc:*:2") });
     is(status('pod-2', 'orders'), 200, 'a group whose record was lost');
+};
+
+subtest 'a group that has not read every partition' => sub {
+    my $keys = sub { join ' ', map { $redis->call(qw/MEMORY USAGE/, $_) } sort @{ $redis->call(KEYS => "$ROOT:l[cr]:*:79") } };
+    my $before = $keys->();
+
+    is(status('pod-79', 'orders', %$_), 429, join ' ', 'a pop with', %$_) for { partition => 'p1' }, { wait => 'true' };
+    is($keys->(), $before, 'stores nothing');
 };
 
 subtest 'a pop by label' => sub {
@@ -130,7 +164,7 @@ subtest 'a pop by label' => sub {
     }
 };
 
-$queen->delete("consumer-groups/pod-$_") for 2 .. $groups;
+$queen->delete("consumer-groups/pod-$_") for 2 .. 80;
 ok(wait_for(sub { status('new', 'orders') == 200 }), 'deleting groups makes room');
 is(status('known', undef, namespace => 'shop'), 204, 'also for the pop by label');
 

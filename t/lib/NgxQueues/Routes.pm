@@ -6,7 +6,7 @@ package NgxQueues::Routes;
 #     no_shuffle();
 #     add_block_preprocessor(\&chain_block);
 #
-# In a request or an expected body, <receiptHandle> stands for the first value of
+# In a request, a header or an expected body, <receiptHandle> stands for the first value of
 # that JSON field in the latest response that had it. Any string field works.
 
 use strict;
@@ -21,9 +21,9 @@ our @EXPORT_OK = 'chain_block';
 
 my %latest;
 
-# Some blocks cause a dead letter or this finding on purpose.
+# Some blocks cause a dead letter, a full queue or this finding on purpose.
 
-my $EXPECTED_ERROR = qr/is dead-lettering messages|check "no_maxmemory"/;
+my $EXPECTED_ERROR = qr/is dead-lettering messages|is full: its maxBacklog|check "no_maxmemory"/;
 
 sub remember_fields {
     my ($body) = @_;
@@ -38,7 +38,7 @@ sub chain_block {
 
     NgxQueues::Env::defaults($block) if $block->seq_num == 1;
 
-    for my $section (qw/request response_body response_body_like/) {
+    for my $section (qw/request more_headers response_body response_body_like/) {
         my $text = $block->$section // next;
 
         $text =~ s{<(\w+)>}{ $latest{$1} // die "no response had the field $1\n" }ge;
