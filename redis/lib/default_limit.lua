@@ -49,10 +49,13 @@ end
 
 -- The error of a large project.  It is that of a full Redis, which the spool covers.
 function DefaultLimit.rejection(share, advice)
-    return Report.err(share == Shares.LARGE_INBOX and 'RESERVE' or 'FULL', format(
-        'Redis is full for this project: it holds more memory than is still free, so this '
-        .. 'request stops at %.0f%% of maxmemory. The rest is kept for smaller projects. '
-        .. '%s, or ask the operator to raise maxmemory.', share * 100, advice))
+    local cause = format('Redis is full for this project: it holds more memory than is still '
+        .. 'free, so this request stops at %.0f%% of maxmemory. The rest is kept for smaller '
+        .. 'projects. ', share * 100)
+
+    -- The advice is not for the strangers who send to an inbox.
+    return share == Shares.LARGE_INBOX and Report.err('RESERVE', cause .. 'Retry the request.')
+           or Report.err('FULL', cause .. advice .. ', or ask the operator to raise maxmemory.')
 end
 
 

@@ -4,7 +4,7 @@
 -- So its cursors are charged when pops create them, and pops are checked too.
 
 local NewGroup = ...
-local Context, Quota = require('lib.context'), require('lib.quota')
+local Context = require('lib.context')
 local Report, Lane = require('lib.report'), require('log.lane')
 local Log, LogQueue = require('log.log'), require('log.queue')
 local DefaultLimit, Shares = require('lib.default_limit'), require('lib.shares')

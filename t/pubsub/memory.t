@@ -17,7 +17,8 @@ use NgxQueues::Wait;
 
 my $limit = ($ENV{TEST_MAXMEMORY_MB} // 64) * 1024 * 1024;
 
-my $server = NgxQueues::Pubsub::server(redis => { aof => 1, config =>
+my $server = NgxQueues::Pubsub::server(
+    http => 'queues_project_limit acme/shop memory=1g;', redis => { aof => 1, config =>
     ['--maxmemory', $limit, '--appendfsync', 'no',
      '--auto-aof-rewrite-percentage', 0] });
 my $api = NgxQueues::Pubsub->new($server);

@@ -16,7 +16,7 @@ use NgxQueues::Wait;
 
 my $MIB = 1024 * 1024;
 
-my $server = NgxQueues::Queen::server(http => 'queues_redis_timeout 60s;');
+my $server = NgxQueues::Queen::server(http => 'queues_redis_timeout 60s; queues_project_limit * memory=4g;');
 my $queen = NgxQueues::Queen->new($server);
 my $redis = $server->redis->client;
 

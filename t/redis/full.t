@@ -20,6 +20,7 @@ use NgxQueues::Wait;
 my %options = NgxQueues::Sqs::server_options();
 my $server = NgxQueues::Server->new(%options, http => <<"END", server => <<'END');
 $options{http}
+queues_project_limit o/p memory=1g;
 queues_queue o/p/inbox retention=1h;
 queues_queue o/p/ordered fifo;
 queues_queue o/p/unique deduplication_window=1h;

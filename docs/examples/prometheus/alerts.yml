@@ -289,7 +289,7 @@ groups:
           summary: "The Redis of {{ $labels.instance }} fails the check {{ $labels.check }}"
           description: "Run 'queuectl doctor' for the fix, or accept the risk with queues_redis_accept."
 
-      # QueuesRedisRisk warns earlier: the check memory_high fails at 80%.
+      # QueuesRedisRisk warns earlier: the check memory_high fails at 75%.
       # It passes if a cache fills Redis and the queues still have room.
       - alert: QueuesRedisMemoryFull
         expr: >

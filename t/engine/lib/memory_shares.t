@@ -188,6 +188,11 @@ scenario 'records of many projects', 'noeviction', sub {
     near(used(), 80, 1.5, 'copies leave room for requests');
 };
 
+scenario 'records alone', 'noeviction', sub {
+    in_project($_ => sub { finish_jobs(20) }) for qw/a b c d/;
+    near(used(), 70, 4, 'stay below the 75% of memory_high');
+};
+
 scenario 'records beside a cache', 'volatile-lru', sub {
     finish_jobs(12);
     overfill_cache();

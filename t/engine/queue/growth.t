@@ -213,6 +213,8 @@ subtest 'reasons stop at the limit' => sub {
 };
 
 subtest 'a full Redis' => sub {
+    local $NgxQueues::Functions::limit = 100 * $LIMIT;
+
     fresh();
 
     my ($queue, $dead) = queue_pair('standard');
