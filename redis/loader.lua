@@ -106,7 +106,7 @@ end
 
 
 local function register(name, flags, entry)
-    local is_keyless, adds_data = entry.keyless, not flags[1]
+    local is_keyless, stores_arguments = entry.keyless, not (flags[1] or entry.own_size)
     local is_of_project = not (is_keyless or entry.global)
 
     redis.register_function{
@@ -130,7 +130,7 @@ local function register(name, flags, entry)
 
             if DefaultLimit.applies and is_of_project then
                 DefaultLimit.apply()
-            elseif adds_data then
+            elseif stores_arguments then
                 DefaultLimit.expect_arguments(args)
             end
 

@@ -116,9 +116,5 @@ function DefaultLimit.expect_arguments(args)
         bytes = bytes + #args[index]
     end
 
-    if bytes < budget then          -- saves a call in every send
-        budget = budget - bytes
-    else
-        DefaultLimit.expect(bytes)
-    end
+    DefaultLimit.expect(bytes)
 end

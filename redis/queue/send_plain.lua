@@ -10,8 +10,12 @@ local Append, SendStandard = require('queue.append'), require('queue.send_standa
 local Keys, Records = require('queue.keys'), require('queue.records')
 local Packing, Send = require('backlog.packing'), require('queue.send')
 local Settings, Waiters = require('queue.settings'), require('queue.waiters')
-local Shares = require('lib.shares')
+local DefaultLimit, Shares = require('lib.default_limit'), require('lib.shares')
 local call, concat, NUMBER = redis.call, table.concat, Send.NUMBER
+local expect, INBOX_SHARE = DefaultLimit.expect, Shares.LARGE_INBOX
+
+-- What a body can take beyond "longest", which is 0 for bodies of up to 1,024 bytes.
+local BODY_BYTES = 1280
 
 
 local function run_sequence(target, send)
@@ -83,11 +87,11 @@ local function handler(has_header, read_state)
 
             if has_header then
                 first = 5 + 2 * (NUMBER[request[3]] or 0)
-                attributes = request[first - 1]
+                attributes = request[first - 1] or ''
 
                 for at = 4, first - 3, 2 do
                     if request[at] == 'reserve' then
-                        reserve = Shares.LARGE_INBOX
+                        reserve = INBOX_SHARE
                     elseif request[at] == 'from_job' then
                         from_job, is_fast = Shares.DRAIN, is_fast and not room
                     elseif request[at] == 'needs_fair' then
@@ -99,6 +103,8 @@ local function handler(has_header, read_state)
                     end
                 end
             end
+
+            expect((#request - first + 1) * ((longest or 0) + #attributes + BODY_BYTES))
 
             if is_fast and request[first] and longest and longest <= queue.limit
                 and (not needs_fair or options and options.is_fair)
