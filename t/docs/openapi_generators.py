@@ -41,6 +41,9 @@ def check_names():
     for name in SCHEMAS:
         if "New" + name in SCHEMAS:
             yield f"New{name}: Go's constructor of {name} has this name"
+    for name in DOCUMENT["components"]["parameters"]:
+        if name[0].upper() + name[1:] in SCHEMAS:
+            yield f"parameters.{name}: in Go, a schema has the same type name"
 
 
 def check_schemas():
