@@ -25,6 +25,7 @@ local EARLIER = ' The last failure was '
 local LAST_ERROR = " The subscription's last error was "
 local NO_HANDLER = 'this worker has no handler for '    -- as both packages write it
 local ORIGIN_BYTES = 64             -- of a dead letter: see queue/dead.lua
+local RECORD_BYTES = 400            -- of a message that waits for a retry
 local KEEP = 86400                  -- seconds
 local KEY_OVERHEAD = 160            -- bytes of an expiring key, without its value
 
@@ -71,6 +72,20 @@ end
 
 Reason.UNKNOWN = Reason.pack(UNKNOWN)
 Reason.STACK = '\\f'
+
+
+-- Whether a worker's reason may replace a message's previous failure (or nil) while memory
+-- is short.  Only the growth counts, so a job in the sample stays there on each attempt.
+-- Each failing job adds to the allowance, because its queue may have no dead letters.
+function Reason.admit(plan, reason, previous)
+    local growth = #reason - (previous and previous ~= Reason.UNKNOWN and #previous or 0)
+
+    if not previous then
+        Growth.add_required(plan.root, RECORD_BYTES, 0)
+    end
+
+    return growth <= 0 or Growth.admit_detail(plan.root, growth)
+end
 
 
 local function without_stack(reason)
@@ -192,10 +207,13 @@ function Reason.dead_letter_reason(plan, token, received, size)
 
     Growth.add_required(plan.root, size, ORIGIN_BYTES)
 
+    -- The allowance is for reasons that tell something.
+    if reason == UNKNOWN then
+        return Growth.take_room(plan.root, #MEMBER + #reason) and reason or nil
+    end
+
     -- A worker's reason is already stored, and only moves.
-    if is_reported and reason ~= UNKNOWN
-        or Growth.admit_detail(plan.root, #MEMBER + #reason)
-    then
+    if is_reported or Growth.admit_detail(plan.root, #MEMBER + #reason) then
         return reason
     end
 end

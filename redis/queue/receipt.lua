@@ -8,7 +8,7 @@ local Batch, Keys = require('queue.batch'), require('queue.keys')
 local Limits, Settings = require('queue.limits'), require('queue.settings')
 local Retry, TokenField = require('queue.retry'), require('queue.token_field')
 local Groups, Totals = require('groups.groups'), require('queue.totals')
-local Waiters = require('queue.waiters')
+local RetryPolicy, Waiters = require('retries.policy'), require('queue.waiters')
 local Expiry, Waits = require('queue.expiry'), require('retries.waits')
 local call, find, match, sub = redis.call, string.find, string.match, string.sub
 local concat, min = table.concat, math.min
@@ -302,9 +302,10 @@ function Receipt.move_run(root, run, now, out)
 
     local options, failures = Settings.options(h[6]), 0
 
-    if run.is_pull and options.retry_delays then
+    if run.is_pull then
         for _, lease in ipairs(run) do
             lease.delays = options.retry_delays
+                           or lease.needs_backoff and RetryPolicy.default_delays(p)
         end
     end
 

@@ -4,8 +4,10 @@
 -- A lease is a group of Receipt.move_run().  These members concern retries:
 --
 --     delays           the retry policy (seconds), if it applies
+--     needs_backoff    without a policy, the default delays apply
 --     has_failed       the delivery failed, so the wait starts now
---     reason           its packed reason, if there is memory for it
+--     reason           its packed reason, if any
+--     is_uncharged     memory is short, so that reason must be admitted here
 --     is_fatal         the worker dead-letters the message
 --     is_unattempted   the delivery ends without using a receive
 --     max_ms           its ms grow fourfold with each receive, up to this
@@ -106,8 +108,16 @@ function Retry.apply(queue, lease, id, delivery, ends, now)
     field.is_final = not lease.is_fatal
                      and Overrun.stays_final(queue, id, delivery.token, delivery.count)
 
-    if lease.reason then
+    if lease.reason and (not lease.is_uncharged
+                         or Reason.admit(queue, lease.reason, field.failure))
+    then
         field.failure, field.is_earlier = lease.reason, false
+
+    elseif lease.reason and lease.has_failed
+        or lease.is_fatal and field.failure == Reason.UNKNOWN
+    then
+        -- Without a failure of its own, the delivery would count as a timeout.
+        field.failure, field.is_earlier = Reason.UNKNOWN, false
 
     elseif lease.is_unattempted and lease.ms > 0 and Reason.is_missing_handler(field.failure) then
         -- The job's own handler postpones it now, which must not look like no_handler.

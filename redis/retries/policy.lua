@@ -20,6 +20,19 @@ local JITTER = 200              -- ms per second of delay, in either direction
 local GRID = 100                -- ms
 
 
+-- The delays after reported failures in a queue without a policy.  They double up to its
+-- visibility timeout, which is the wait of a job whose worker reports nothing.
+function RetryPolicy.default_delays(queue)
+    local delays = { 1 }
+
+    while delays[#delays] < queue.vt do
+        delays[#delays + 1] = min(2 * delays[#delays], queue.vt)
+    end
+
+    return delays
+end
+
+
 -- When a message's next attempt is due, if that with this number ends at a time.  It is a
 -- multiple of GRID within the jitter, so that retries share their wake-ups.
 function RetryPolicy.due_time(delays, count, ends)

@@ -207,7 +207,8 @@ subtest 'queues_history off' => sub {
 
     $queue->send('x');
     $client->post('/v1/receipts/visibility', { entries => [
-        { receiptHandle => ($queue->receive)[0]{receiptHandle}, reason => 'no' } ] }) for 1 .. 5;
+        { receiptHandle => ($queue->receive)[0]{receiptHandle}, reason => 'no',
+          visibilityTimeoutSeconds => 0 } ] }) for 1 .. 5;
     like(problems($queue->path), qr/^jobs_failing: 5 of/, 'the totals count with a backlog');
     $queue->ack($queue->receive);
     is(problems($queue->path), '', 'and not without one');

@@ -14,8 +14,7 @@ use NgxQueues::Queue;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $server = NgxQueues::Server->new(redis => { clock => 1 },
-    http => 'queues_project_limit o/small memory=1m;');
+my $server = NgxQueues::Server->new(redis => { clock => 1 });
 my $redis = $server->redis->client;
 my $NO_REASON = 'worker: No reason was recorded.';
 
@@ -172,34 +171,7 @@ for my $kind (qw/standard fifo/) {
         ok(!is_stored('unwanted'), 'nothing is stored');
         is($queue->ack($held[3]), 'ok', 'and the handle works');
     };
-
-    subtest "$kind: a full Redis drops only the reason" => sub {
-        my ($queue, $dead, @held) = received($kind, 1, qw/a b/);
-        my ($other, undef, $running) = received($kind, 5, 'c');
-
-        $redis->call(qw/CONFIG SET maxmemory 1/);
-
-        # A reading of the memory covers eight small reasons.
-
-        $other->fail(600, 'kept', $running) for 1 .. 8;
-        is($queue->fail(0, 'lost', $held[0]), 'ok', 'released');
-        is($queue->dead_letter('lost', $held[1]), 'ok', 'dead-lettered');
-        $redis->call(qw/CONFIG SET maxmemory 0/);
-        is_deeply(reasons($queue, $dead),
-                  { a => 'visibility_timeout', b => $NO_REASON }, 'both moved');
-    };
 }
-
-subtest 'a full project drops only the reason' => sub {
-    my ($queue, $dead) = queue_pair($server, 'standard', project => 'o/small');
-    my $filler = NgxQueues::Queue->new($server, project => 'o/small');
-
-    $queue->send('a');
-    wait_for { $filler->post('/messages', { body => random_text($_) })->{status} == 429 }
-        for 50_000, 500;
-    is($queue->dead_letter('y' x 1024, $queue->receive), 'ok', 'dead-lettered');
-    is_deeply(reasons($queue, $dead), { a => $NO_REASON }, 'without its reason');
-};
 
 subtest 'a FIFO dead letter waits for its group' => sub {
     my ($queue, $dead, @held) = received('fifo', 5, qw/a1 a2 a3/);

@@ -348,14 +348,14 @@ subtest 'repeated requests end although the retries fail again' => sub {
     is("@results", '1000+100 100+0 1000+0', 'the next request starts a new pass');
 };
 
-subtest 'a full project drops the failure, but not the wait' => sub {
+subtest 'a full project drops the reason, but not the wait' => sub {
     my $queue = NgxQueues::Queue->new($server, project => 'o/small');
     my ($held) = do { $queue->send('a'); $queue->receive };
 
     wait_for { $queue->post('/messages', { body => random_text(100_000) })->{status} == 429 };
     wait_for { $queue->post('/messages', { body => 'x' x 1000 })->{status} == 429 };
-    is($queue->fail(600, 'y' x 1024, $held), 'ok', 'released');
-    is(in_flight($queue), 'a waiting', 'without the reason');
+    is($queue->fail(600, "\1" x 1024, $held), 'ok', 'released');     # escaped, it exceeds the allowance
+    is(in_flight($queue), 'a waiting worker: No reason was recorded.', 'without the reason');
     is(run_now($queue)->{due}, 1, 'it can run now');
 };
 

@@ -45,6 +45,8 @@ sub job { return expect($_[0]->get("/messages/$_[1]"), 200) }
 sub report {
     my ($route, $fields, @messages) = @_;
 
+    $fields = { visibilityTimeoutSeconds => 0, %$fields } if $route eq 'visibility';
+
     return NgxQueues::Queue::words($client->post("/v1/receipts/$route", { entries => [
         map { +{ receiptHandle => $_->{receiptHandle}, reason => $REASON, stack => $STACK, %$fields } } @messages ] }));
 }

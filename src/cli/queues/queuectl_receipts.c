@@ -65,8 +65,10 @@ const queuectl_command_t  queuectl_receipts_commands[] = {
 
     { NULL, "change-visibility", "HANDLE...", 1, -1, QUEUECTL_ENDPOINT,
       "Extend or release in-flight messages",
-      "With --reason or --not-attempted, --visibility-timeout defaults to 0.\n"
-      "Otherwise it is required.\n\n"
+      "--visibility-timeout is required, except with --not-attempted, which\n"
+      "then releases the message immediately, or with --reason. The message\n"
+      "then waits by the queue's retry policy, or else for 1, 2, 4 ...\n"
+      "seconds, up to the queue's visibility timeout.\n\n"
       "  queuectl change-visibility AQAAAH8... --visibility-timeout 5m\n"
       "  queuectl change-visibility AQAAAH8... --reason 'card declined'\n"
       "  queuectl change-visibility AQAAAH8... -t 10m --not-attempted\n",
