@@ -23,9 +23,11 @@ use NgxQueues::Wait;
 my @languages = 'go';
 my ($half, $proxy) = (free_port(), busy(free_port()));
 
-# proxies that reject separate acks, or every receive after the first
+# proxies that reject separate acks, sends without a job's handle, or every receive after the first
 my %obstacle = (
     'no-ack' => 'location /v1/receipts/ack { return 403; }',
+    'only-steps' => 'location ~ /messages$ { if ($http_receipt_handle !~ "^.{20}") { return 403; }'
+                    . ' proxy_pass http://127.0.0.1:%%PORT%%; }',
     map { $_ => 'location ~ /receive$ { limit_req zone=once; limit_req_log_level info;'
                 . " limit_req_status $_; proxy_pass http://127.0.0.1:%%PORT%%; }" } 429, 403);
 my %port = map { $_ => free_port() } keys %obstacle;
@@ -225,7 +227,7 @@ for my $language (@languages) {
 # acks travel with the next receive, and separately if that receive fails
 
 for my $language (@languages) {
-    for my $name (sort keys %obstacle) {
+    for my $name (qw/403 429 no-ack/) {
         my $queue = NgxQueues::Queue->new($s, name => "$language-$name");
 
         $queue->send('{}', '{}');
@@ -242,6 +244,24 @@ for my $language (@languages) {
         kill KILL => $run->{pid} if !gone($run->{pid});
         reap($run->{pid}, 10);
     }
+}
+
+# a job's next step carries its handle, and a failure gets the default backoff
+
+for my $language (@languages) {
+    my $queue = NgxQueues::Queue->new($s, name => "$language-steps");
+
+    $queue->send({ body => '{"nextStep": "{}"}', attributes => { id => 'first' } }, 'no JSON');
+
+    my $run = $programs->start('worker', $language,
+        { QUEUES_URL => "http://127.0.0.1:$port{'only-steps'}", DONE => "$dir/$language-steps" },
+        $queue->name);
+
+    await_first_job("$dir/$language-steps");
+    is_done("$dir/$language-steps", 2);
+    is(join(' ', done("$dir/$language-steps")), 'first first/next', "$language: both steps");
+    ok(wait_for(sub { peek_all($queue, 'state=retrying') }), 'the bad job waits');
+    $programs->ends($run, 'TERM', 5);
 }
 
 # who is told when to ask again: in seconds, or by a date, which is not waited for

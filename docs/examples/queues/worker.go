@@ -4,8 +4,7 @@
 //	QUEUES_URL=http://127.0.0.1:8080 QUEUES_KEY=qk_... QUEUES_PROJECT=acme/shop \
 //	./worker orders
 //
-// Give the queue a retry policy and a dead-letter queue. Without them, a failed
-// job is retried immediately until it expires.
+// Give the queue a dead-letter queue, or a failing job is retried until it expires.
 //
 // Optional environment variables:
 //
@@ -63,6 +62,7 @@ var (
 	client   = &http.Client{Timeout: 10 * time.Second}
 	doneIDs  = map[string]bool{}
 	doneFile *os.File
+	queue    string // its path
 )
 
 func setting(name string, fallback int) int {
@@ -81,7 +81,10 @@ func setting(name string, fallback int) int {
 //
 // A job can be delivered twice, so store its id together with its result.
 func runJob(ctx context.Context, j *job) error {
-	var order struct{ Seconds float64 }
+	var order struct {
+		Seconds  float64
+		NextStep string // the body of a job that follows this one
+	}
 	if err := json.Unmarshal([]byte(j.Body), &order); err != nil {
 		return err
 	}
@@ -94,6 +97,12 @@ func runJob(ctx context.Context, j *job) error {
 	}
 	if !wait(ctx, order.Seconds) { // simulates the work
 		return ctx.Err()
+	}
+	if order.NextStep != "" {
+		next := object{"body": order.NextStep, "attributes": object{"id": id + "/next"}}
+		if _, err := post(queue+"/messages", next, j); err != nil {
+			return err
+		}
 	}
 	_, err := fmt.Fprintln(doneFile, id)
 	doneIDs[id] = err == nil
@@ -138,7 +147,9 @@ type temporaryError struct {
 	retryAfter int // seconds
 }
 
-func post(path string, body object) (result response, err error) {
+// sender is the running job that makes a send, or nil. With its handle, a full
+// project or queue still accepts the send, so that the backlog can drain.
+func post(path string, body object, sender *job) (result response, err error) {
 	text, err := json.Marshal(body)
 	if err != nil {
 		return result, err
@@ -149,6 +160,9 @@ func post(path string, body object) (result response, err error) {
 	}
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(os.Getenv("QUEUES_KEY")))
 	request.Header.Set("Content-Type", "application/json")
+	if sender != nil {
+		request.Header.Set("Receipt-Handle", sender.ReceiptHandle)
+	}
 	reply, err := client.Do(request)
 	if err != nil {
 		return result, temporaryError{err, 0}
@@ -189,7 +203,7 @@ func acknowledge() error {
 	if len(finished) == 0 {
 		return nil
 	}
-	_, err := post("/v1/receipts/ack", object{"receiptHandles": finished})
+	_, err := post("/v1/receipts/ack", object{"receiptHandles": finished}, nil)
 	if err == nil {
 		finished = finished[:0]
 	}
@@ -197,14 +211,14 @@ func acknowledge() error {
 }
 
 // receive acknowledges the finished jobs, then waits for the next ones.
-func receive(queue string) ([]*job, error) {
+func receive() ([]*job, error) {
 	if stopping.Err() != nil {
 		return nil, nil
 	}
 	// Aborting a poll could lose a job that is already on its way. So a
 	// shutdown waits for the poll, and the poll is short.
 	received, err := post(queue+"/messages/receive", object{
-		"ack": finished, "maxMessages": maxMessages, "waitSeconds": 2, "visibilityTimeoutSeconds": visibility})
+		"ack": finished, "maxMessages": maxMessages, "waitSeconds": 2, "visibilityTimeoutSeconds": visibility}, nil)
 	if err != nil {
 		warn(acknowledge()) // do not let a finished job time out during backoff
 		return nil, err
@@ -225,7 +239,7 @@ func heartbeat(ctx context.Context, jobs []*job) {
 		entries = append(entries, object{"receiptHandle": j.ReceiptHandle, "visibilityTimeoutSeconds": visibility})
 	}
 	for wait(ctx, float64(visibility)/3) {
-		extended, err := post("/v1/receipts/visibility", object{"entries": entries})
+		extended, err := post("/v1/receipts/visibility", object{"entries": entries}, nil)
 		warn(err)
 		for i, result := range extended.Results {
 			if result.Error != "" {
@@ -249,10 +263,9 @@ func runJobs(jobs []*job) (releases []object) {
 			log.Printf("job %s: %v", j.MessageID, err)
 		}
 		blockedGroups[j.GroupID] = j.GroupID != ""
-		// The queue's retry policy adds the delay.
-		release := object{"receiptHandle": j.ReceiptHandle, "visibilityTimeoutSeconds": 0}
+		release := object{"receiptHandle": j.ReceiptHandle}
 		if err != nil && j.ctx.Err() == nil {
-			release["reason"] = fmt.Sprintf("%.250s", err)
+			release["reason"] = fmt.Sprintf("%.250s", err) // the broker adds a backoff
 		} else {
 			release["attempted"] = false
 		}
@@ -279,7 +292,7 @@ func process(jobs []*job) error {
 		return nil
 	}
 	return retry(func() error {
-		_, err := post("/v1/receipts/visibility", object{"entries": releases})
+		_, err := post("/v1/receipts/visibility", object{"entries": releases}, nil)
 		return err
 	})
 }
@@ -289,7 +302,7 @@ func main() {
 	if !found || os.Getenv("QUEUES_URL") == "" || len(os.Args) != 2 {
 		log.Fatal("set QUEUES_URL, QUEUES_KEY and QUEUES_PROJECT, and pass a queue name")
 	}
-	queue := fmt.Sprintf("/v1/organizations/%s/projects/%s/queues/%s", org, project, os.Args[1])
+	queue = fmt.Sprintf("/v1/organizations/%s/projects/%s/queues/%s", org, project, os.Args[1])
 
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
@@ -304,7 +317,7 @@ func main() {
 	for err == nil && stopping.Err() == nil {
 		var jobs []*job
 		err = retry(func() (err error) {
-			jobs, err = receive(queue)
+			jobs, err = receive()
 			return err
 		})
 		if len(jobs) > 0 {
