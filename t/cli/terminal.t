@@ -73,8 +73,23 @@ $c->ok(qw/queues create to/);
 $c->ok({ stdin => join "\n", 1 .. 1200 }, qw/send from --lines/);
 
 (undef, $screen) = $c->terminal({}, qw/queues redrive from --destination to/);
-like($screen, qr/\[={24}\] 100%  1200 messages.*1200 messages moved/s,
+like($screen, qr/\[={24}\] 100%  1200 moved.*1200 messages moved/s,
      'redrive: a bar');
+
+# lists cut long bodies, between characters
+
+my $large = NgxQueues::Queue->new($s, name => 'large');
+my ($id) = $large->send('x' . "\x{e9}" x 3000 . 'END', 'y' x 1021 . 'FIT');
+
+for my $list ([qw/peek large/], [qw/messages search large --since 1h/], [qw/messages search large --newest/]) {
+    (undef, $screen) = $c->terminal({}, @$list);
+    like($screen, qr/ x(?:\xc3\xa9){511}\r\n +\.\.\. \(6004 bytes in all\)\r\n.*add --full/s, "@$list: cut");
+    like($screen, qr/ y{1021}FIT\r\n\r\n/, 'but not 1,024 bytes');
+    like(($c->terminal({}, @$list, $_))[1], qr/END/, "whole with $_") for qw/--full --raw --json/;
+    like($c->ok(@$list)->{out}, qr/END/, 'and in a pipe');
+}
+
+like(($c->terminal({}, @$_))[1], qr/END/, "$_->[0]: whole") for [qw/messages get large/, $id], [qw/receive large/];
 
 # messages of a hostile sender do nothing to a terminal
 

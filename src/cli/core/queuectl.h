@@ -126,6 +126,8 @@ struct queuectl_s {
     long long                  skipped;         /* messages with a lost body */
     long long                  rows;            /* messages printed as rows */
     int                        in_rows;         /* the last message was one */
+    int                        cuts_bodies;     /* in a list on a terminal */
+    int                        has_cut_body;
 };
 
 

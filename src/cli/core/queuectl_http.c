@@ -29,6 +29,7 @@ static struct curl_slist *queuectl_http_headers(queuectl_t *q,
     queuectl_request_t *r);
 static void queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a, struct curl_slist *headers);
+static int queuectl_http_outcome_unknown(queuectl_answer_t *a);
 static void queuectl_http_secure(queuectl_t *q, CURL *curl);
 static long queuectl_http_again(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a, long tries);
@@ -143,11 +144,32 @@ queuectl_http_secure(queuectl_t *q, CURL *curl)
 }
 
 
+/* libcurl repeats a request by itself if a reused connection closes. */
+
+static int
+queuectl_http_count_send(void *data, char *remote_address, char *local_address,
+    int remote_port, int local_port)
+{
+    long  *sends = data;
+
+    (void) remote_address;
+    (void) local_address;
+    (void) remote_port;
+    (void) local_port;
+
+    (*sends)++;
+
+    return CURL_PREREQFUNC_OK;
+}
+
+
 static void
 queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a, struct curl_slist *headers)
 {
     CURL            *curl;
+    long             sends = 0;
+    time_t           start = time(NULL);
     curl_off_t       retry;
     queuectl_buf_t   url = { 0 };
 
@@ -175,6 +197,8 @@ queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
     curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, queuectl_http_progress);
     curl_easy_setopt(curl, CURLOPT_XFERINFODATA, r);
+    curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, queuectl_http_count_send);
+    curl_easy_setopt(curl, CURLOPT_PREREQDATA, &sends);
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, q->connect_timeout);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT,
                      r->limit ? r->limit : q->timeout + r->wait);
@@ -205,6 +229,12 @@ queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
             a->retry_after = retry > QUEUECTL_HTTP_PAUSE ? QUEUECTL_HTTP_PAUSE
                              : (long) retry;
         }
+    }
+
+    if (a->unsure_since == 0
+        && (sends > 1 || queuectl_http_outcome_unknown(a)))
+    {
+        a->unsure_since = start;
     }
 
     if (q->verbose) {
@@ -310,7 +340,6 @@ queuectl_exit_e
 queuectl_http_send(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a)
 {
     long                tries, pause;
-    time_t              start;
     queuectl_span_t     body;
     struct curl_slist  *headers;
 
@@ -320,12 +349,7 @@ queuectl_http_send(queuectl_t *q, queuectl_request_t *r, queuectl_answer_t *a)
 
     for (tries = 0; /* void */ ; tries++) {
         queuectl_buf_clear(&a->body);
-        start = time(NULL);
         queuectl_http_perform(q, r, a, headers);
-
-        if (a->unsure_since == 0 && queuectl_http_outcome_unknown(a)) {
-            a->unsure_since = start;
-        }
 
         body = queuectl_buf_span(&a->body);
         memset(&a->json, 0, sizeof(queuectl_span_t));

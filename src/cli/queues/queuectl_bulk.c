@@ -14,27 +14,11 @@
 #define QUEUECTL_BULK_BATCH  100
 
 
-typedef struct {
-    const char          *path;          /* after the queue's */
-    const char          *verb;          /* also the response's count field */
-    int                  only_waiting;  /* "not waiting" then means "is due" */
-    queuectl_buf_t       fields;        /* an open JSON object */
-    queuectl_matches_t   matches;
-
-    long long            done;
-    long long            gone;
-    long long            not_visible;
-    long long            not_waiting;
-    long long            no_source;
-    long long            unknown;       /* their request failed */
-} queuectl_bulk_t;
-
-
 static queuectl_exit_e
-queuectl_bulk_count(queuectl_bulk_t *bulk, queuectl_span_t response)
+queuectl_bulk_count(queuectl_bulk_t *bulk, queuectl_answer_t *a)
 {
     long long        done;
-    queuectl_span_t  failed, item = { 0 };
+    queuectl_span_t  failed, item = { 0 }, response = a->json;
 
     if (!queuectl_json_member_number(response, bulk->verb, &done)
         || !queuectl_json_member(response, "failed", &failed))
@@ -47,7 +31,15 @@ queuectl_bulk_count(queuectl_bulk_t *bulk, queuectl_span_t response)
     bulk->done += done;
 
     while (queuectl_json_next(failed, &item)) {
-        if (queuectl_json_member_is(item, "error", "message_not_found")) {
+
+        /* an earlier try without a clear response may have changed it */
+
+        if (a->unsure_since) {
+            bulk->unknown++;
+
+        } else if (queuectl_json_member_is(item, "error",
+                                           "message_not_found"))
+        {
             bulk->gone++;
 
         } else if (queuectl_json_member_is(item, "error",
@@ -101,7 +93,7 @@ queuectl_bulk_request(queuectl_t *q, queuectl_bulk_t *bulk, size_t first,
     queuectl_buf_text(&body, "]}");
 
     rc = queuectl_http_call(q, &r, &a);
-    rc = rc ? rc : queuectl_bulk_count(bulk, a.json);
+    rc = rc ? rc : queuectl_bulk_count(bulk, &a);
 
     if (rc == QUEUECTL_OK && q->json) {
         queuectl_out_json(a.json);
@@ -109,7 +101,7 @@ queuectl_bulk_request(queuectl_t *q, queuectl_bulk_t *bulk, size_t first,
 
     /* only a rejection is sure to have changed nothing */
 
-    if (rc != QUEUECTL_OK && a.status / 100 != 4) {
+    if (rc != QUEUECTL_OK && (a.unsure_since || a.status / 100 != 4)) {
         bulk->unknown += (long long) n;
     }
 
@@ -120,9 +112,7 @@ queuectl_bulk_request(queuectl_t *q, queuectl_bulk_t *bulk, size_t first,
 }
 
 
-/* accounts for every match; returns whether any may still be in the queue */
-
-static int
+int
 queuectl_bulk_report(queuectl_t *q, queuectl_bulk_t *bulk)
 {
     size_t          i;
@@ -171,12 +161,13 @@ queuectl_bulk_report(queuectl_t *q, queuectl_bulk_t *bulk)
 }
 
 
-/* scan order keeps the order of FIFO groups; "rc" is the result so far */
+/* scan order keeps the order of FIFO groups */
 
-static queuectl_exit_e
-queuectl_bulk_run(queuectl_t *q, queuectl_bulk_t *bulk, queuectl_exit_e rc)
+queuectl_exit_e
+queuectl_bulk_send(queuectl_t *q, queuectl_bulk_t *bulk)
 {
     size_t               first, n, total;
+    queuectl_exit_e      rc = QUEUECTL_OK;
     queuectl_progress_t  progress;
 
     total = bulk->matches.n;
@@ -195,7 +186,18 @@ queuectl_bulk_run(queuectl_t *q, queuectl_bulk_t *bulk, queuectl_exit_e rc)
 
     queuectl_progress_end(&progress);
 
-    if (total && queuectl_bulk_report(q, bulk) && rc == QUEUECTL_OK) {
+    return rc;
+}
+
+
+/* "rc" is the result so far */
+
+static queuectl_exit_e
+queuectl_bulk_run(queuectl_t *q, queuectl_bulk_t *bulk, queuectl_exit_e rc)
+{
+    rc = rc ? rc : queuectl_bulk_send(q, bulk);
+
+    if (bulk->matches.n && queuectl_bulk_report(q, bulk) && rc == QUEUECTL_OK) {
         rc = QUEUECTL_FAILED;
     }
 

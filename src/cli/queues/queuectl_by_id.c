@@ -17,6 +17,7 @@ typedef struct {
     long long         done;
     long long         missing;
     long long         no_source;
+    int               is_unsure;    /* a response was lost or unclear */
     queuectl_exit_e   rejected;
 } queuectl_by_id_t;
 
@@ -85,6 +86,8 @@ queuectl_by_id_batch(queuectl_t *q, queuectl_by_id_t *action, int first)
     rc = rc ? rc : queuectl_queues_call(q, "POST", q->arguments[0],
                                         action->path, &body, &a);
 
+    action->is_unsure |= (a.unsure_since != 0);
+
     if (rc == QUEUECTL_OK
         && !(queuectl_json_member_number(a.json, action->verb, &done)
              && queuectl_json_member(a.json, "failed", &failed)))
@@ -127,7 +130,8 @@ queuectl_by_id(queuectl_t *q, const char *path, const char *verb)
     }
 
     if (rc == QUEUECTL_OK || action.done) {
-        queuectl_note(q, "%lld %s %s", action.done,
+        queuectl_note(q, "%s%lld %s %s", action.is_unsure ? "at least " : "",
+                      action.done,
                       action.done == 1 ? "message" : "messages", verb);
     }
 

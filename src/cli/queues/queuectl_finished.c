@@ -134,7 +134,7 @@ queuectl_reply_print(queuectl_t *q, queuectl_span_t record)
     }
 
     if (queuectl_json_member_text(reply, "body", &text) && text.len) {
-        queuectl_message_lines(q, "  Body", queuectl_buf_span(&text));
+        queuectl_body_print(q, "  Body", queuectl_buf_span(&text));
     }
 
     queuectl_buf_free(&text);

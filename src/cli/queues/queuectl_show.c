@@ -1,6 +1,7 @@
 
 /* Prints a message of a queue. */
 
+#include "../../base/text/ngx_queues_base_utf8.h"
 #include "../text/queuectl_out.h"
 #include "../text/queuectl_json.h"
 #include "queuectl_status.h"
@@ -8,6 +9,10 @@
 
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
+
+
+#define QUEUECTL_LISTED_BODY  1024      /* bytes */
 
 
 static void queuectl_message_state(queuectl_t *q, queuectl_span_t message);
@@ -105,14 +110,35 @@ queuectl_message_running_time(queuectl_span_t message, queuectl_buf_t *text)
 }
 
 
+void
+queuectl_body_print(queuectl_t *q, const char *label, queuectl_span_t body)
+{
+    queuectl_buf_t  start = { 0 };
+
+    if (q->cuts_bodies && body.len > QUEUECTL_LISTED_BODY) {
+        queuectl_buf_add(&start, body.data,
+                         ngx_queues_base_utf8_prefix((const u_char *) body.data,
+                                              body.len, QUEUECTL_LISTED_BODY));
+        queuectl_buf_print(&start, "\n... (%zu bytes in all)", body.len);
+
+        body = queuectl_buf_span(&start);
+        q->has_cut_body = 1;
+    }
+
+    queuectl_message_lines(q, label, body);
+    queuectl_buf_free(&start);
+}
+
+
 static void
 queuectl_message_text(queuectl_t *q, queuectl_span_t message,
-    const char *member, const char *label)
+    const char *member, const char *label,
+    void (*print)(queuectl_t *q, const char *label, queuectl_span_t text))
 {
     queuectl_buf_t  text = { 0 };
 
     if (queuectl_json_member_text(message, member, &text)) {
-        queuectl_message_lines(q, label, queuectl_buf_span(&text));
+        print(q, label, queuectl_buf_span(&text));
     }
 
     queuectl_buf_free(&text);
@@ -171,7 +197,7 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
     queuectl_message_fields(q, queuectl_json_get(message, "attributes"),
                             priority);
     queuectl_message_history(q, message);
-    queuectl_message_text(q, message, "stack", "Stack");
+    queuectl_message_text(q, message, "stack", "Stack", queuectl_message_lines);
     queuectl_message_attributes(q, message, queuectl_has_own_label);
     queuectl_request_print(q, message);
 
@@ -183,7 +209,7 @@ queuectl_message_print(queuectl_t *q, queuectl_span_t message)
                                              "are missing or damaged"));
 
     } else {
-        queuectl_message_text(q, message, "body", "Body");
+        queuectl_message_text(q, message, "body", "Body", queuectl_body_print);
         queuectl_reply_print(q, message);
     }
 
@@ -213,6 +239,8 @@ queuectl_message_list(queuectl_t *q, queuectl_span_t message)
         putchar('\n');
     }
 
+    q->cuts_bodies = !queuectl_given(q, "full") && isatty(STDOUT_FILENO);
+
     return queuectl_message_print(q, message);
 }
 
@@ -220,9 +248,10 @@ queuectl_message_list(queuectl_t *q, queuectl_span_t message)
 void
 queuectl_message_list_end(queuectl_t *q)
 {
-    if (q->rows) {
-        queuectl_note(q, "for headers and bodies, add --full, or run: queuectl "
-                         "messages get %s MESSAGE", q->arguments[0]);
+    if (q->rows || q->has_cut_body) {
+        queuectl_note(q, "for %s bodies, add --full, or run: queuectl messages "
+                         "get %s MESSAGE", q->rows ? "headers and" : "whole",
+                      q->arguments[0]);
     }
 }
 
