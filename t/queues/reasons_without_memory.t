@@ -106,9 +106,9 @@ for my $kind (sort keys %KIND) {
         my ($queue, $dead) = job_queues($kind, "o/$kind-redis");
         my ($reason, @jobs) = ('y' x 1024, $queue->drain);
 
-        $server->redis->command(qw/CONFIG SET maxmemory 1/);
+        $server->redis->client->call(qw/CONFIG SET maxmemory 1/);
         $queue->dead_letter($reason, splice @jobs, 0, 10) while @jobs;
-        $server->redis->command(qw/CONFIG SET maxmemory 0/);
+        $server->redis->client->call(qw/CONFIG SET maxmemory 0/);
         is_deeply(dead_letters($dead), { "worker: $reason" => 4, none => 16 }, 'all moved');
     };
 }

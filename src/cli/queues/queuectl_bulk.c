@@ -36,10 +36,10 @@ queuectl_bulk_count(queuectl_bulk_t *bulk, queuectl_answer_t *a)
 
         if (a->unsure_since) {
             bulk->unknown++;
+            continue;
+        }
 
-        } else if (queuectl_json_member_is(item, "error",
-                                           "message_not_found"))
-        {
+        if (queuectl_json_member_is(item, "error", "message_not_found")) {
             bulk->gone++;
 
         } else if (queuectl_json_member_is(item, "error",
