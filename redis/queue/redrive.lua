@@ -52,6 +52,13 @@ local function spent(v)
 end
 
 
+-- Whether something of this time has come since the redrive began, as a letter that failed
+-- again.  A time in the future says nothing, because the clock has gone back.
+local function is_new(v, time, now)
+    return time > v.began and time <= now
+end
+
+
 -- A message of a standard queue as it is needed here, by its id and entry.
 local function look(v, id, entry)
     v.seen = v.seen + 1
@@ -141,12 +148,16 @@ local function redrive_new(v, p, dest, to_of, now)
                              min(v.limit - v.moved, Limits.few(p)))
         local list, stays = {}, nil
 
-        if not entries[1] then
-            return false
+        for i, entry in ipairs(entries) do
+            if is_new(v, Lib.sent(entry[1]), now) then
+                break
+            end
+
+            list[i], from = look(v, entry[1], entry), entry[1]
         end
 
-        for i, entry in ipairs(entries) do
-            list[i], from = look(v, entry[1], entry), entry[1]
+        if not list[1] then
+            return false
         end
 
         if not move_all(v, p, list, to_of, now, function(id) stays = id end) then
@@ -198,8 +209,9 @@ local function take(v, c, g, to_of)
         v.bytes = v.bytes + (value and #value or 0)
 
         if not next_to or (to and next_to ~= to) or (due and due > c.now)
-            or ms <= c.now - p.ret
+            or ms <= c.now - p.ret or is_new(v, ms, c.now)
         then
+            g.has_new_head = value and is_new(v, ms, c.now)
             break
         end
 
@@ -233,7 +245,7 @@ local function redrive_group(v, p, name, to_of, now, cutoff)
     local to, list, left, gone
 
     if g and not g.received and Fifo.skip_gap(p, g) then
-        Fifo.settle(c, g, {}, now)
+        Fifo.settle(c, g, {}, v.began)
         Fifo.close_fifo(c)
 
         return true
@@ -248,13 +260,16 @@ local function redrive_group(v, p, name, to_of, now, cutoff)
         call('HDEL', unpack(gone))
         c.n, v.moved = c.n - #list, v.moved + #list
         Fifo.lose_fifo(c, 'rd', #list)
-        Fifo.settle(c, g, left, now)
+        Fifo.settle(c, g, left, v.began)
+
+    elseif g and g.has_new_head then
+        call('ZADD', p.o, 'XX', Lib.text(now), name)
     end
 
     Fifo.close_fifo(c)
     v.seen = v.seen + 1 + (list and #list or 0)
 
-    return to or not g
+    return to or not g or g.has_new_head
 end
 
 
@@ -263,10 +278,10 @@ local function redrive_fifo(v, p, dest, to_of, now)
     local more = cutoff or (soon and soon <= now)
 
     while not spent(v) do
-        local name = call('ZRANGEBYSCORE', p.o, dest and '-inf' or OTHERS, '+inf',
-                          'LIMIT', '0', '1')[1]
+        local name, turn = unpack(call('ZRANGEBYSCORE', p.o, dest and '-inf' or OTHERS, '+inf',
+                                       'WITHSCORES', 'LIMIT', '0', '1'))
 
-        if not name then
+        if not name or is_new(v, tonumber(turn), now) then
             return more
         end
 
@@ -304,10 +319,11 @@ end
 
 
 -- Moves up to limit messages (at most 100) to the destination, or to their
--- sources if it is nil.  Returns how many moved and whether more may follow.
-function Redrive.redrive_step(plan, destination, limit, now)
+-- sources if it is nil.  Those that arrived after the optional time began stay.  Returns
+-- how many moved and whether more may follow.
+function Redrive.redrive_step(plan, destination, limit, now, began)
     local progress = { limit = max(1, min(limit, 100)), moved = 0, seen = 0,
-                       bytes = 0 }
+                       bytes = 0, began = began or now }
     local redrive = plan.fifo and redrive_fifo or redrive_standard
     local more = redrive(progress, plan, destination,
                          Redrive.redrive_router(plan, destination), now)
@@ -318,8 +334,9 @@ end
 
 -- redrive: moves visible messages of a dead-letter queue back to the queues that
 -- they came from, where they are new, or to another queue.
--- destination is a reference, or empty; limit is at most 100.  remaining counts
--- the visible messages.  Messages without a source queue stay, in a FIFO queue
+-- destination is a reference, or empty; limit is at most 100.  began is 0, or else that of
+-- the first step's reply.  remaining counts the visible messages.
+-- Messages without a source queue stay, in a FIFO queue
 -- with the rest of their group.  Errors: NOQUEUE; NODEST, DESTKIND (a queue of
 -- another kind), DESTSELF.
 -- Cost: O(log in flight) for each of at most 1,000 messages; it stops after
@@ -332,7 +349,8 @@ Redrive.redrive = Records.with_plan(function(_, args, p)
     end
 
     local now = Context.now()
-    local moved, more = Redrive.redrive_step(p, dest, args.limit, now)
+    local began = (args.began or 0) > 0 and min(args.began, now) or now
+    local moved, more = Redrive.redrive_step(p, dest, args.limit, now, began)
 
-    return { moved, (Count.counts(p, now)), more and 1 or 0 }
+    return { moved, (Count.counts(p, now)), more and 1 or 0, began }
 end)

@@ -241,8 +241,7 @@ answers('messages without bodies', 1, qr/without a body/,
         { body => '{"messages":[{"receiptHandle":"a"}]}' }, qw/receive q --raw/);
 answers('too few results', 1, qr/too few results/, { body => '{"results":[]}' },
         qw/ack a -q/);
-answers('a redrive that says nothing', 1, qr/lacks the "moved"/,
-        { body => '{"messages":[{"messageId":"01999f3d-02b4-7c1d-8e2f-3a4b5c6d7e8f"}]}' },
+answers('a redrive that says nothing', 1, qr/lacks the "moved"/, { body => '{}' },
         qw/queues redrive q/);
 
 # messages that are printed, and then cannot be acknowledged

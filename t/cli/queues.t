@@ -154,7 +154,7 @@ like($r->{err}, qr/0 messages moved.*queuectl queues redrive dead$/s,
 
 $c->ok(qw/queues create again/);
 $r = $c->ok(qw/queues redrive jobs --destination again --json/);
-is_deeply($r->{json}, [{ moved => 25, remaining => 0, failed => [] }],
+is_deeply($r->{json}, [{ moved => 25, remaining => 0 }],
           'to another one, as JSON');
 is($c->run(qw/queues redrive none/)->{status}, 3, 'of none: 3');
 

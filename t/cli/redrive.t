@@ -59,19 +59,21 @@ sub interrupted {
 
 for my $kind (qw/standard fifo/) {
     subtest "$kind: letters that fail again stay" => sub {
-        my ($queue, $dead) = dead_letters($kind, map { ('a' .. 't')[$_ % 20] . $_ } 1 .. 1010);
+        # The first request finishes group a, and leaves a part of b.
+        my ($queue, $dead) = dead_letters($kind, (map { "a$_" } 1 .. 5), map { "b$_" } 1 .. 1005);
 
         is(interrupted([ qw/queues redrive/, $dead->name ], [ {}, {} ],
-                       sub { $queue->dead_letter('again', $queue->receive(maxMessages => 10)) }),
-           "0 queuectl: 1010 messages moved\n", 'each moves once');
+                       sub { $queue->dead_letter('again', $queue->receive(maxMessages => 5)) for 1, 2 }),
+           "0 queuectl: 1010 messages moved\nqueuectl: 10 not moved: they arrived meanwhile, or have no existing source "
+           . "queue and need --destination QUEUE.\n", 'each moves once');
         is($queue->counts . ', ' . $dead->counts, '1000 0 0, 10 0 0', 'the counts');
     };
 }
 
 subtest 'a response is lost after the move' => sub {
     my %case = (
-        'queues 401' => qr/^1 .*\b0 of 3 messages moved, 3 unconfirmed$/s,
-        'queues 403' => qr/^1 .*\b0 of 3 messages moved, 3 unconfirmed$/s,
+        'queues 401' => qr/^5 (?!.*moved).*may or may not have been applied/s,
+        'queues 403' => qr/\bat least 0 messages moved$/m,
         'messages 403' => qr/\bat least 0 messages moved$/m,
     );
 
@@ -82,7 +84,7 @@ subtest 'a response is lost after the move' => sub {
 
         like(interrupted([ $group, 'redrive', $dead->name, $group eq 'messages' ? @ids : () ],
                          [ { status => $status } ], sub { redrive_ids($dead, @ids) }),
-             $case{$name}, "$group redrive, " . ($status == 401 ? 'retried after a close' : 'retried after 503'));
+             $case{$name}, "$group redrive, " . ($status == 401 ? 'no retry after a close' : 'retried after 503'));
     }
 };
 
@@ -98,7 +100,7 @@ subtest 'a FIFO group with a letter in flight stays in order' => sub {
     like($error, qr/\b1 message moved\n.*\b2 not moved: .* in flight/, 'the cause');
     unlike($error, qr/source/, 'and no other');
     is_deeply($cli->ok(qw/queues redrive --json/, $dead->name)->{json},
-              [ { moved => 0, remaining => 2, failed => [] } ], 'as JSON');
+              [ { moved => 0, remaining => 2 } ], 'as JSON');
 
     $dead->visibility(0, @held);
     $cli->ok(qw/queues redrive/, $dead->name);
@@ -110,7 +112,7 @@ subtest 'a message that was sent to the dead-letter queue stays' => sub {
 
     $dead->send('direct');
     like($cli->ok(qw/queues redrive/, $dead->name)->{err},
-         qr/\b1 message moved\n.*\b1 not moved: they have no existing source queue/, 'the cause');
+         qr/\b1 message moved\n.*\b1 not moved: .* no existing source queue/, 'the cause');
 };
 
 $server->finish;

@@ -73,7 +73,7 @@ $c->ok(qw/queues create to/);
 $c->ok({ stdin => join "\n", 1 .. 1200 }, qw/send from --lines/);
 
 (undef, $screen) = $c->terminal({}, qw/queues redrive from --destination to/);
-like($screen, qr/\[={24}\] 100%  1200 moved.*1200 messages moved/s,
+like($screen, qr/\[={24}\] 100%  1200 messages.*1200 messages moved/s,
      'redrive: a bar');
 
 # lists cut long bodies, between characters

@@ -205,7 +205,25 @@ POST /v1/organizations/acme/projects/shop/queues/failed/redrive
 
 
 
-=== TEST 22: redrive the job to its source
+=== TEST 22: redrive: a job that arrived after "until" stays
+--- request
+POST /v1/organizations/acme/projects/shop/queues/failed/redrive
+{"until": 1700000000000}
+--- response_body chomp
+{"moved":0,"remaining":1}
+
+
+
+=== TEST 23: redrive: "until" is no filter for ids
+--- request
+POST /v1/organizations/acme/projects/shop/queues/failed/redrive
+{"until": 1700000000000, "messageIds": ["<messageId>"]}
+--- error_code: 400
+--- response_body_like: cannot be combined with .*until
+
+
+
+=== TEST 24: redrive the job to its source
 --- request
 POST /v1/organizations/acme/projects/shop/queues/failed/redrive
 --- response_body chomp
@@ -213,7 +231,7 @@ POST /v1/organizations/acme/projects/shop/queues/failed/redrive
 
 
 
-=== TEST 23: it has the same id, and a new receive count
+=== TEST 25: it has the same id, and a new receive count
 --- request
 POST /v1/organizations/acme/projects/shop/queues/orders/messages/receive
 --- response_body_like chomp
@@ -221,7 +239,7 @@ POST /v1/organizations/acme/projects/shop/queues/orders/messages/receive
 
 
 
-=== TEST 24: finish it with a reply
+=== TEST 26: finish it with a reply
 --- more_headers
 --- request
 POST /v1/receipts/reply
@@ -231,7 +249,7 @@ POST /v1/receipts/reply
 
 
 
-=== TEST 25: the reply is the job's result
+=== TEST 27: the reply is the job's result
 --- request
 GET /v1/organizations/acme/projects/shop/queues/orders/messages/<messageId>?waitSeconds=20
 --- response_body_like chomp
@@ -239,7 +257,7 @@ GET /v1/organizations/acme/projects/shop/queues/orders/messages/<messageId>?wait
 
 
 
-=== TEST 26: list the finished jobs, the newest first
+=== TEST 28: list the finished jobs, the newest first
 --- request
 GET /v1/organizations/acme/projects/shop/queues/orders/messages?state=finished
 --- response_body_like chomp
@@ -247,7 +265,7 @@ GET /v1/organizations/acme/projects/shop/queues/orders/messages?state=finished
 
 
 
-=== TEST 27: the preflight of ack
+=== TEST 29: the preflight of ack
 --- more_headers
 Origin: https://app.example
 --- request
@@ -259,7 +277,7 @@ Access-Control-Allow-Methods: POST
 
 
 
-=== TEST 28: the preflight of visibility
+=== TEST 30: the preflight of visibility
 --- more_headers
 Origin: https://app.example
 --- request
@@ -271,7 +289,7 @@ Access-Control-Allow-Methods: POST
 
 
 
-=== TEST 29: the preflight of dead-letter
+=== TEST 31: the preflight of dead-letter
 --- more_headers
 Origin: https://app.example
 --- request
@@ -283,7 +301,7 @@ Access-Control-Allow-Methods: POST
 
 
 
-=== TEST 30: the preflight of reply
+=== TEST 32: the preflight of reply
 --- more_headers
 Origin: https://app.example
 --- request
@@ -295,7 +313,7 @@ Access-Control-Allow-Methods: POST
 
 
 
-=== TEST 31: the preflight of ack: the location serves no receipts
+=== TEST 33: the preflight of ack: the location serves no receipts
 --- http_config
 $TEST_NGINX_QUEUES
 --- config
@@ -308,7 +326,7 @@ OPTIONS /v1/receipts/ack
 
 
 
-=== TEST 32: the preflight of visibility: the location serves no receipts
+=== TEST 34: the preflight of visibility: the location serves no receipts
 --- request
 OPTIONS /v1/receipts/visibility
 --- error_code: 404
@@ -317,7 +335,7 @@ OPTIONS /v1/receipts/visibility
 
 
 
-=== TEST 33: the preflight of dead-letter: the location serves no receipts
+=== TEST 35: the preflight of dead-letter: the location serves no receipts
 --- request
 OPTIONS /v1/receipts/dead-letter
 --- error_code: 404
@@ -326,7 +344,7 @@ OPTIONS /v1/receipts/dead-letter
 
 
 
-=== TEST 34: the preflight of reply: the location serves no receipts
+=== TEST 36: the preflight of reply: the location serves no receipts
 --- request
 OPTIONS /v1/receipts/reply
 --- error_code: 404

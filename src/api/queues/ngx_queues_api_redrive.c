@@ -7,11 +7,13 @@
 
 #define NGX_QUEUES_API_REDRIVE_MAX   1000   /* messages of a request */
 #define NGX_QUEUES_API_REDRIVE_STEP  100    /* and of a call */
+#define NGX_QUEUES_API_UNTIL_MAX     INT64_C(9999999999999)
 
 
 typedef struct {
     ngx_queues_api_search_t    search;     /* without ids: all messages */
     int64_t                    moved;
+    int64_t                    until;      /* ms; 0 unless more steps follow */
     const char                *count_field;
     ngx_uint_t                 is_run_now;
 } ngx_queues_api_redrive_t;
@@ -21,6 +23,7 @@ typedef struct {
     ngx_queues_api_input_t     destination;
     ngx_queues_api_input_t     ids;
     ngx_queues_api_input_t     keys;
+    int64_t                    until;
 } ngx_queues_api_redrive_input_t;
 
 
@@ -115,6 +118,10 @@ ngx_queues_api_redrive_respond(ngx_queues_api_t *api, int64_t remaining)
     ngx_queues_json_int(&out, redrive->count_field, redrive->moved);
     ngx_queues_json_int(&out, "remaining", remaining);
 
+    if (redrive->until) {
+        ngx_queues_json_int(&out, "until", redrive->until);
+    }
+
     if (redrive->search.lookup.nids || redrive->is_run_now) {
         ngx_queues_api_redrive_failures(&out, &redrive->search.lookup,
                                         redrive->is_run_now
@@ -160,6 +167,7 @@ ngx_queues_api_redrive_done(ngx_queues_api_t *api,
         step = result->reply;
 
         redrive->moved += step->moved;
+        redrive->until = step->more ? step->began : 0;
         remaining = step->remaining;
         more = (step->more && redrive->moved < NGX_QUEUES_API_REDRIVE_MAX);
     }
@@ -183,7 +191,8 @@ ngx_queues_api_redrive_step(ngx_queues_api_t *api)
     ngx_queues_store_redrive_t  args = {
         api->ref, redrive->search.lookup.destination,
         ngx_min(NGX_QUEUES_API_REDRIVE_MAX - redrive->moved,
-                NGX_QUEUES_API_REDRIVE_STEP)
+                NGX_QUEUES_API_REDRIVE_STEP),
+        redrive->until
     };
 
     api->reply = ngx_queues_api_redrive_done;
@@ -215,9 +224,13 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
                              ngx_queues_api_redrive_input_t, ids,
                              .flags = NGX_QUEUES_API_ALWAYS,
                              .data = &ngx_queues_api_redrive_ids),
+        ngx_queues_api_field("until", ngx_queues_api_read_integer,
+                             ngx_queues_api_redrive_input_t, until,
+                             .min = 1, .max = NGX_QUEUES_API_UNTIL_MAX),
         ngx_queues_api_null_field
     };
 
+    in.until = 0;
     redrive = ngx_queues_api_context(api, sizeof(ngx_queues_api_redrive_t));
 
     /* null ids are invalid: an empty list must not move every message */
@@ -236,6 +249,13 @@ ngx_queues_api_redrive(ngx_queues_api_t *api)
         return;
     }
 
+    if (in.until && redrive->search.lookup.nids) {
+        (void) ngx_queues_api_reject(&in.ids, "cannot be combined with "
+                                     "\"until\"");
+        return;
+    }
+
+    redrive->until = in.until;
     redrive->count_field = "moved";
     redrive->search.lookup.function =
                                     &ngx_queues_store_message_redrive_function;

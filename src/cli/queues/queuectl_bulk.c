@@ -14,6 +14,22 @@
 #define QUEUECTL_BULK_BATCH  100
 
 
+typedef struct {
+    const char          *path;          /* after the queue's */
+    const char          *verb;          /* also the response's count field */
+    int                  only_waiting;  /* "not waiting" then means "is due" */
+    queuectl_buf_t       fields;        /* an open JSON object */
+    queuectl_matches_t   matches;
+
+    long long            done;
+    long long            gone;
+    long long            not_visible;
+    long long            not_waiting;
+    long long            no_source;
+    long long            unknown;       /* their request failed */
+} queuectl_bulk_t;
+
+
 static queuectl_exit_e
 queuectl_bulk_count(queuectl_bulk_t *bulk, queuectl_answer_t *a)
 {
@@ -112,7 +128,9 @@ queuectl_bulk_request(queuectl_t *q, queuectl_bulk_t *bulk, size_t first,
 }
 
 
-int
+/* accounts for every match; returns whether any may still be in the queue */
+
+static int
 queuectl_bulk_report(queuectl_t *q, queuectl_bulk_t *bulk)
 {
     size_t          i;
@@ -161,13 +179,12 @@ queuectl_bulk_report(queuectl_t *q, queuectl_bulk_t *bulk)
 }
 
 
-/* scan order keeps the order of FIFO groups */
+/* scan order keeps the order of FIFO groups; "rc" is the result so far */
 
-queuectl_exit_e
-queuectl_bulk_send(queuectl_t *q, queuectl_bulk_t *bulk)
+static queuectl_exit_e
+queuectl_bulk_run(queuectl_t *q, queuectl_bulk_t *bulk, queuectl_exit_e rc)
 {
     size_t               first, n, total;
-    queuectl_exit_e      rc = QUEUECTL_OK;
     queuectl_progress_t  progress;
 
     total = bulk->matches.n;
@@ -186,18 +203,7 @@ queuectl_bulk_send(queuectl_t *q, queuectl_bulk_t *bulk)
 
     queuectl_progress_end(&progress);
 
-    return rc;
-}
-
-
-/* "rc" is the result so far */
-
-static queuectl_exit_e
-queuectl_bulk_run(queuectl_t *q, queuectl_bulk_t *bulk, queuectl_exit_e rc)
-{
-    rc = rc ? rc : queuectl_bulk_send(q, bulk);
-
-    if (bulk->matches.n && queuectl_bulk_report(q, bulk) && rc == QUEUECTL_OK) {
+    if (total && queuectl_bulk_report(q, bulk) && rc == QUEUECTL_OK) {
         rc = QUEUECTL_FAILED;
     }
 

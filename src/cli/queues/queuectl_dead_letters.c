@@ -123,8 +123,9 @@ queuectl_redrive_explain(queuectl_t *q, long long unmoved)
                        "messages.", unmoved, name);
 
     } else if (unmoved) {
-        queuectl_error("%lld not moved: they have no existing source queue. "
-                       "Use --destination QUEUE.", unmoved);
+        queuectl_error("%lld not moved: they, or earlier messages in their "
+                       "group, have no existing source queue. Use "
+                       "--destination QUEUE.", unmoved);
     }
 
     queuectl_buf_free(&dead);

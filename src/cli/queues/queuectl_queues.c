@@ -168,10 +168,8 @@ const queuectl_command_t  queuectl_queues_commands[] = {
 
     { "queues", "redrive", "QUEUE", 1, 1, QUEUECTL_API,
       "Move dead letters back to their source queues",
-      "QUEUE is the dead-letter queue. Lists its visible messages and then\n"
-      "moves them, so a message that fails again stays. Listing needs the\n"
-      "permission queues.messages.peek. A FIFO group stays while one of its\n"
-      "messages is in flight. To move only some, use messages redrive.\n\n"
+      "QUEUE is the dead-letter queue. Moves the messages that are visible\n"
+      "when the command starts. To move only some, use messages redrive.\n\n"
       "  queuectl queues redrive jobs-dead\n"
       "  queuectl queues redrive jobs-dead --destination jobs-again\n",
       queuectl_queues_redrive_flags, queuectl_redrive },

@@ -1,16 +1,19 @@
 
-/*
- * Redrives all visible messages.  It lists them first and moves them by id,
- * because a request without ids would also move those that fail again.
- */
+/* Dead letters go back, a thousand a call, until those of the beginning have. */
 
 #include "../core/queuectl_fields.h"
 #include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
-#include "queuectl_triage.h"
+#include "queuectl_queues.h"
+#include "queuectl_status.h"
 
-#include <stdlib.h>
-#include <string.h>
+
+typedef struct {
+    long long  moved;       /* by all requests */
+    long long  remaining;
+    long long  until;       /* 0: no request follows */
+    int        is_unsure;   /* a request without a response may have moved more */
+} queuectl_redrive_t;
 
 
 queuectl_exit_e
@@ -22,132 +25,132 @@ queuectl_redrive_body(queuectl_t *q, queuectl_buf_t *body)
 }
 
 
-/* empty unless the message is in a FIFO queue */
-
-static void
-queuectl_redrive_group(queuectl_span_t message, queuectl_buf_t *group)
-{
-    queuectl_buf_text(group, "");
-
-    if (queuectl_json_get(message, "seq").len) {
-        queuectl_json_member_text(message, "groupId", group);
-    }
-}
-
-
-static int
-queuectl_redrive_by_group(const void *one, const void *two)
-{
-    const queuectl_match_t  *a = one, *b = two;
-
-    return strcmp(a->detail, b->detail);
-}
-
-
-/* Leaves out the messages that would overtake one of their group in flight. */
-
 static queuectl_exit_e
-queuectl_redrive_keep_order(queuectl_t *q, queuectl_matches_t *visible,
-    long long *blocked)
+queuectl_redrive_call(queuectl_t *q, queuectl_buf_t *fields,
+    queuectl_redrive_t *redrive)
 {
-    size_t              i, n;
+    long long           moved = 0;
+    queuectl_buf_t      body = { 0 };
     queuectl_exit_e     rc;
-    queuectl_matches_t  in_flight = {
-        .state = "inFlight", .is_silent = 1, .detail = queuectl_redrive_group
+    queuectl_answer_t   a;
+    queuectl_request_t  r = {
+        .method = "POST", .kind = "queues", .name = q->arguments[0],
+        .path = "/redrive", .body = &body, .patient = 1
     };
 
-    if (visible->n == 0 || visible->items[0].detail[0] == '\0') {
-        return QUEUECTL_OK;
+    queuectl_buf_text(&body, fields->data);
+
+    if (redrive->until) {
+        queuectl_buf_print(&body, "%s\"until\":%lld", body.len > 1 ? "," : "",
+                           redrive->until);
     }
 
-    rc = queuectl_scan_matches(q, &in_flight);
+    queuectl_buf_text(&body, "}");
 
-    if (rc == QUEUECTL_OK && in_flight.n) {
-        qsort(in_flight.items, in_flight.n, sizeof(queuectl_match_t),
-              queuectl_redrive_by_group);
+    rc = queuectl_http_call(q, &r, &a);
 
-        for (i = n = 0; i < visible->n; i++) {
-            if (bsearch(&visible->items[i], in_flight.items, in_flight.n,
-                        sizeof(queuectl_match_t), queuectl_redrive_by_group))
-            {
-                free(visible->items[i].detail);
-
-            } else {
-                visible->items[n++] = visible->items[i];
-            }
-        }
-
-        *blocked = (long long) (visible->n - n);
-        visible->n = n;
+    if (rc == QUEUECTL_OK
+        && !(queuectl_json_member_number(a.json, "moved", &moved)
+             && queuectl_json_member_number(a.json, "remaining",
+                                            &redrive->remaining)))
+    {
+        queuectl_error("the response lacks the \"moved\" or \"remaining\" "
+                       "count");
+        rc = QUEUECTL_FAILED;
     }
 
-    queuectl_matches_free(&in_flight);
+    redrive->moved += moved;
+    redrive->is_unsure |= (a.unsure_since != 0);
+
+    if (rc || !queuectl_json_member_number(a.json, "until", &redrive->until)) {
+        redrive->until = 0;
+    }
+
+    if (rc == QUEUECTL_OK && q->json) {
+        queuectl_out_json(a.json);
+    }
+
+    queuectl_http_free(&a);
+    queuectl_buf_free(&body);
 
     return rc;
 }
 
 
-/* Returns whether it failed: a move is unconfirmed, or this is a source. */
+/* Returns whether the queue is the wrong one. */
 
 static int
-queuectl_redrive_report(queuectl_t *q, queuectl_bulk_t *bulk, long long blocked)
+queuectl_redrive_explain_rest(queuectl_t *q, queuectl_redrive_t *redrive)
 {
-    if (bulk->unknown) {
-        (void) queuectl_bulk_report(q, bulk);
+    int     is_busy, has_moved = redrive->moved || redrive->is_unsure;
+    cJSON  *queue;
 
-    } else {
-        queuectl_note(q, "%lld %s moved", bulk->done,
-                      bulk->done == 1 ? "message" : "messages");
+    if (redrive->remaining == 0) {
+        return !has_moved && !queuectl_given(q, "destination")
+               && queuectl_redrive_explain(q, 0);
     }
 
-    if (blocked + bulk->not_visible) {
-        queuectl_error("%lld not moved: they, or earlier messages in their "
-                       "group, are in flight in %s. Repeat the command when "
-                       "those are acknowledged or visible.",
-                       blocked + bulk->not_visible, q->arguments[0]);
+    queue = queuectl_queue_read(q, q->arguments[0]);
+    is_busy = queuectl_queue_count(queue, "inFlight") > 0
+              && strcmp(queuectl_shown(queue, "kind"), "fifo") == 0;
+    cJSON_Delete(queue);
+
+    if (!has_moved && !is_busy) {
+        return queuectl_redrive_explain(q, redrive->remaining);
     }
 
-    if ((bulk->no_source
-         || (bulk->matches.n == 0 && !queuectl_given(q, "destination")))
-        && queuectl_redrive_explain(q, bulk->no_source) && bulk->done == 0)
-    {
-        return 1;
-    }
+    queuectl_error("%lld not moved: they %s%s.", redrive->remaining,
+                   is_busy ? "wait behind a message of their group that is in "
+                             "flight" : "arrived meanwhile",
+                   is_busy || queuectl_given(q, "destination")
+                   ? "" : ", or have no existing source queue and need "
+                          "--destination QUEUE");
 
-    return bulk->unknown != 0;
+    return 0;
 }
 
 
 queuectl_exit_e
 queuectl_redrive(queuectl_t *q)
 {
-    long long        blocked = 0;
-    queuectl_exit_e  rc;
-    queuectl_bulk_t  bulk = {
-        .path = "/redrive", .verb = "moved",
-        .matches = { .state = "visible", .is_silent = 1,
-                     .detail = queuectl_redrive_group }
-    };
+    queuectl_buf_t       fields = { 0 };
+    queuectl_exit_e      rc;
+    queuectl_redrive_t   redrive = { 0 };
+    queuectl_progress_t  progress;
 
-    rc = queuectl_redrive_body(q, &bulk.fields);
-    rc = rc ? rc : queuectl_scan_matches(q, &bulk.matches);
-    rc = rc ? rc : queuectl_redrive_keep_order(q, &bulk.matches, &blocked);
+    rc = queuectl_redrive_body(q, &fields);
 
-    if (rc == QUEUECTL_OK) {
-        queuectl_destination_warn(q);
-        rc = queuectl_bulk_send(q, &bulk);
-
-        if (q->json && bulk.matches.n == 0) {
-            printf("{\"moved\":0,\"remaining\":%lld,\"failed\":[]}\n", blocked);
-        }
-
-        if (queuectl_redrive_report(q, &bulk, blocked) && rc == QUEUECTL_OK) {
-            rc = QUEUECTL_FAILED;
-        }
+    if (rc != QUEUECTL_OK) {
+        queuectl_buf_free(&fields);
+        return rc;
     }
 
-    queuectl_matches_free(&bulk.matches);
-    queuectl_buf_free(&bulk.fields);
+    queuectl_destination_warn(q);
+    queuectl_progress_init(q, &progress, "messages", 0);
 
-    return rc;
+    do {
+        rc = queuectl_redrive_call(q, &fields, &redrive);
+
+        if (progress.total == 0) {
+            progress.total = redrive.moved + redrive.remaining;
+        }
+
+        queuectl_progress(&progress, redrive.moved, redrive.moved);
+
+    } while (redrive.until && !queuectl_interrupts());
+
+    queuectl_progress_end(&progress);
+    queuectl_buf_free(&fields);
+
+    if (rc == QUEUECTL_OK || redrive.moved) {
+        queuectl_note(q, "%s%lld %s moved", redrive.is_unsure ? "at least " : "",
+                      redrive.moved, redrive.moved == 1 ? "message" : "messages");
+    }
+
+    if (rc != QUEUECTL_OK || queuectl_interrupts()) {
+        return rc ? rc : QUEUECTL_INTERRUPTED;
+    }
+
+    return queuectl_redrive_explain_rest(q, &redrive) ? QUEUECTL_FAILED
+                                                      : QUEUECTL_OK;
 }

@@ -385,11 +385,13 @@ const ngx_queues_function_t  ngx_queues_store_queue_redrive_function = {
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_redrive_t, ref, TEXT),
         ngx_queues_column(ngx_queues_store_redrive_t, destination, TEXT),
-        ngx_queues_column(ngx_queues_store_redrive_t, limit, UINT)),
+        ngx_queues_column(ngx_queues_store_redrive_t, limit, UINT),
+        ngx_queues_column(ngx_queues_store_redrive_t, began, INT)),
     .reply = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_redriven_t, moved, INT),
         ngx_queues_column(ngx_queues_store_redriven_t, remaining, INT),
-        ngx_queues_column(ngx_queues_store_redriven_t, more, FLAG))
+        ngx_queues_column(ngx_queues_store_redriven_t, more, FLAG),
+        ngx_queues_column(ngx_queues_store_redriven_t, began, INT))
 };
 
 

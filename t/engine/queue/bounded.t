@@ -148,7 +148,7 @@ for my $groups (12, 1) {
 
     my $reply = f('redrive', "q$d", '', 100);
 
-    is("@$reply", '7 33 1', 'redrive moves as many as have 2 MiB');
+    is("@$reply[0 .. 2]", '7 33 1', 'redrive moves as many as have 2 MiB');
     moved($d);
     is(entries($q), 40, 'then all');
     sound('and all is well');
