@@ -9,9 +9,10 @@
  * went back, the first 1,000 entries of the schedule or the registry become
  * due.
  *
- * A worker keeps deadlines for up to 100,000 projects.  Only a successful
- * request adds one, so guessed names cannot fill the table.  A busy project
- * costs one call per second and worker, and at most 8 calls run concurrently.
+ * A worker keeps the deadline of every project that it knows to have one, so
+ * Redis's memory bounds its table.  Only a successful request adds a project,
+ * so guessed names cannot fill it.  A busy project costs one call per second
+ * and worker, and at most 8 calls run concurrently.
  */
 
 #include "ngx_queues_store_maintain.h"
@@ -140,9 +141,6 @@ ngx_queues_store_maintain_note(ngx_str_t *root)
     p = ngx_queues_store_project_get(root);
 
     if (p == NULL) {
-
-        /* as many as a worker can know have something due: others do it */
-
         return;
     }
 

@@ -4,17 +4,16 @@
 #include "../../base/crypto/ngx_queues_base_siphash.h"
 
 
-#define NGX_QUEUES_STORE_PROJECTS  100000     /* that a worker knows */
-
-#define NGX_QUEUES_STORE_LATER     60000      /* ms: no longer known where
-                                                 room is needed */
+/* the most that a worker remembers; a test builds with fewer */
+#ifndef NGX_QUEUES_STORE_IDLE_PROJECTS
+#define NGX_QUEUES_STORE_IDLE_PROJECTS  100000
+#endif
 
 
 typedef struct {
     ngx_rbtree_t                   names;
     ngx_rbtree_node_t              names_sentinel;
     ngx_queues_store_project_t    *last;      /* the one asked for last */
-    ngx_uint_t                     n;
 
     /* clients choose the names of projects */
     u_char                         secret[NGX_QUEUES_BASE_SIPHASH_KEY];
@@ -23,13 +22,13 @@ typedef struct {
     ngx_rbtree_node_t              sentinel;
 
     ngx_queue_t                    idle;      /* the longest idle first */
+    ngx_uint_t                     nidle;
     ngx_queue_t                    ready;
     ngx_uint_t                     nready;
 } ngx_queues_store_projects_t;
 
 
-static ngx_int_t ngx_queues_store_project_forget(void);
-static ngx_queues_store_project_t *ngx_queues_store_project_last(void);
+static void ngx_queues_store_project_forget(void);
 static void ngx_queues_store_project_leave(ngx_queues_store_project_t *p);
 
 
@@ -95,10 +94,8 @@ ngx_queues_store_project_get(ngx_str_t *root)
         return p;
     }
 
-    if (t->n >= NGX_QUEUES_STORE_PROJECTS
-        && ngx_queues_store_project_forget() != NGX_OK)
-    {
-        return NULL;
+    if (t->nidle >= NGX_QUEUES_STORE_IDLE_PROJECTS) {
+        ngx_queues_store_project_forget();
     }
 
     p = ngx_calloc(sizeof(ngx_queues_store_project_t) + root->len,
@@ -117,7 +114,7 @@ ngx_queues_store_project_get(ngx_str_t *root)
     p->state = NGX_QUEUES_STORE_PROJECT_IDLE;
     ngx_queue_insert_tail(&t->idle, &p->queue);
 
-    t->n++;
+    t->nidle++;
     t->last = p;
 
     return p;
@@ -126,7 +123,7 @@ ngx_queues_store_project_get(ngx_str_t *root)
 
 /* one that is idle: whoever uses it next will know it again */
 
-static ngx_int_t
+static void
 ngx_queues_store_project_forget(void)
 {
     ngx_queue_t                  *q;
@@ -135,17 +132,8 @@ ngx_queues_store_project_forget(void)
 
     t = &ngx_queues_store_projects;
 
-    if (ngx_queue_empty(&t->idle)) {
-        p = ngx_queues_store_project_last();
-
-        if (p == NULL) {
-            return NGX_DECLINED;
-        }
-
-    } else {
-        q = ngx_queue_head(&t->idle);
-        p = ngx_queue_data(q, ngx_queues_store_project_t, queue);
-    }
+    q = ngx_queue_head(&t->idle);
+    p = ngx_queue_data(q, ngx_queues_store_project_t, queue);
 
     ngx_queues_store_project_leave(p);
 
@@ -170,43 +158,7 @@ ngx_queues_store_project_forget(void)
         t->last = NULL;
     }
 
-    t->n--;
-
     ngx_free(p);
-
-    return NGX_OK;
-}
-
-
-/* one with a moment that is noted, and far away: the registry tells of it */
-
-static ngx_queues_store_project_t *
-ngx_queues_store_project_last(void)
-{
-    ngx_rbtree_node_t            *node;
-    ngx_queues_store_project_t   *p;
-    ngx_queues_store_projects_t  *t;
-
-    t = &ngx_queues_store_projects;
-
-    if (t->timed.root == &t->sentinel) {
-        return NULL;
-    }
-
-    for (node = t->timed.root; node->right != &t->sentinel; /* void */ ) {
-        node = node->right;
-    }
-
-    p = ngx_rbtree_data(node, ngx_queues_store_project_t, node);
-
-    if (p->noting || p->known.pending
-        || (ngx_msec_int_t) (node->key - ngx_current_msec)
-           < NGX_QUEUES_STORE_LATER)
-    {
-        return NULL;
-    }
-
-    return p;
 }
 
 
@@ -217,6 +169,7 @@ ngx_queues_store_project_idle(ngx_queues_store_project_t *p)
 
     p->state = NGX_QUEUES_STORE_PROJECT_IDLE;
     ngx_queue_insert_tail(&ngx_queues_store_projects.idle, &p->queue);
+    ngx_queues_store_projects.nidle++;
 }
 
 
@@ -249,6 +202,7 @@ ngx_queues_store_project_leave(ngx_queues_store_project_t *p)
 
     case NGX_QUEUES_STORE_PROJECT_IDLE:
         ngx_queue_remove(&p->queue);
+        ngx_queues_store_projects.nidle--;
         break;
 
     case NGX_QUEUES_STORE_PROJECT_TIMED:

@@ -70,10 +70,8 @@ ngx_int_t ngx_queues_store_projects_init(void);
 void ngx_queues_store_projects_exit(void);
 
 /*
- * The project of a root, made (IDLE) where it is not known.  The table is
- * bounded: an idle one is forgotten for a new one, or the one whose moment
- * comes last, as that is noted.  NULL where there is none of these, or out of
- * memory.
+ * Returns the project of a root, or NULL if out of memory.  An unknown one is
+ * added as IDLE.  If many are idle, it replaces the one that is idle longest.
  */
 ngx_queues_store_project_t *ngx_queues_store_project_get(ngx_str_t *root);
 
