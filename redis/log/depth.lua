@@ -11,7 +11,6 @@ local Log = require('log.log')
 local call, max, min = redis.call, math.max, math.min
 
 local CURSORS = 1000        -- most cursors that a call reads
-local SEARCHES = 20         -- most partitions that it searches by time
 local DEFAULT_GROUP = '__QUEUE_MODE__'
 local UNREGISTERED = '0:0:a:0:0:0:0:0'      -- a record; no group has number 0
 
@@ -87,30 +86,11 @@ local function select_partitions(log, group)
 end
 
 
--- Returns the group's first unconsumed offset in a partition, or nothing if
--- finding it would exceed the work limit.
-local function first_pending(log, group, partition, cursor)
-    if cursor then
-        return max(cursor.committed + 1, partition.head)
-    elseif group.mode ~= 't' or partition.created >= group.from then
-        return partition.head
-    elseif partition.last < group.from then
-        return partition.next
-    end
-
-    log.searches = (log.searches or 0) + 1
-
-    if log.searches <= SEARCHES then
-        return Lane.since(log.p, partition, group.from) or partition.next
-    end
-end
-
-
 -- Adds a group's backlog to rows, which maps a partition number to its row.
 local function measure(log, group, selected, rows)
     for _, entry in ipairs(Group.group_lanes(log, group, selected)) do
         local partition, cursor = entry.lane, entry.cur
-        local first = first_pending(log, group, partition, cursor)
+        local first = Group.first_pending(log, group, partition, cursor)
         local row = rows[partition.l]
                     or { name = partition.name, pending = 0, processing = 0 }
 

@@ -2,8 +2,8 @@
 -- segments, from the heads of lanes; windows of ids leave when they are over.
 --
 -- ret and maxwait remove messages by age.  cret also requires that every group
--- has consumed them.  It exempts a partition without cursors, and one that a
--- group of mode a has not started.
+-- has consumed them.  It exempts a partition that a group of mode a has not
+-- started, and one without cursors, unless a seek has set every group's start.
 --
 -- A step removes up to 100 segments or 2 MiB, and inspects up to 100 partitions
 -- or 2,000 cursors.  Passes are ten times their duration apart, but between 5 s
@@ -13,7 +13,7 @@ local LogDue = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Gap, Lane = require('log.gap'), require('log.lane')
 local Log, LogRepair = require('log.log'), require('log.repair')
-local Report = require('lib.report')
+local Report, Start = require('lib.report'), require('log.start')
 local Lifetime = require('lib.lifetime')
 local call, format, match = redis.call, string.format, string.match
 local concat, floor, max, min = table.concat, math.floor, math.max, math.min
@@ -158,6 +158,17 @@ local function passed_by_all(t, groups, ls)
 end
 
 
+local function all_start_from_seeks(log, groups)
+    for _, group in ipairs(groups) do
+        if not Start.is_from_seek(log, group) then
+            return false
+        end
+    end
+
+    return true
+end
+
+
 local function lanes_per_step(group_count)
     return max(1, min(STEP, floor(CURSORS / max(1, group_count))))
 end
@@ -235,6 +246,7 @@ local function go_round(t, b, from, skip)
 
     local lanes = Lane.read_many(p, ls)
     local low, keep = passed_by_all(t, groups, ls)
+    local from_seeks = all_start_from_seeks(t, groups)
 
     for i = 1, n do
         if b.left == 0 or Context.spent() then
@@ -244,10 +256,9 @@ local function go_round(t, b, from, skip)
         Context.spend(#groups * 100)
 
         local score = list[i * 2]
-        local moved = lanes[i] and low[i]
-                      and cut(t, lanes[i],
-                              min(limit, (keep[i] or 9e15) - 1), low[i] + 1,
-                              b)
+        local moved = lanes[i] and (low[i] or from_seeks)
+                      and cut(t, lanes[i], min(limit, (keep[i] or 9e15) - 1),
+                              low[i] and low[i] + 1 or lanes[i].next, b)
 
         if score ~= from then
             from, skip = score, 0

@@ -10,6 +10,7 @@ local min = math.min
 local PAGE = 100            -- rows of a call
 local LANES = 1000          -- lanes of a call
 local LOOK = 10             -- lanes in which the oldest message is looked for
+local SEARCHES = 20         -- most partitions that a call searches by time
 
 
 -- How many messages of a queue a group has not consumed.  With those of before
@@ -64,6 +65,25 @@ function Group.group_lanes(t, g, ls)
     end
 
     return list
+end
+
+
+-- Returns the group's first unconsumed offset in a partition, or nothing if
+-- finding it would exceed the work limit.
+function Group.first_pending(log, group, partition, cursor)
+    if cursor then
+        return max(cursor.committed + 1, partition.head)
+    elseif group.mode ~= 't' or partition.created >= group.from then
+        return partition.head
+    elseif partition.last < group.from then
+        return partition.next
+    end
+
+    log.searches = (log.searches or 0) + 1
+
+    if log.searches <= SEARCHES then
+        return Lane.since(log.p, partition, group.from) or partition.next
+    end
 end
 
 

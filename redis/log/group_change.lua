@@ -70,13 +70,19 @@ local function seek_all(t, g, to)
     forget_cursors(t, g)
     Start.close_start(t, g)
     g.base = 0
+    Log.numbers(t)
 
-    if to then
+    -- A time after every message means the end.
+    if to and to <= t.last then
         Lane.begin_at(t, g, to)
+
+        -- No later push may get an earlier time, even if the clock went back.
+        Log.set(t, 'reg', math.max(t.reg, to - 1))
     else
         Lane.begin_now(t, g)
     end
 
+    Start.mark_seek(t, g)
     Lane.write_group(t, g)
     Log.write_numbers(t)
 
@@ -165,7 +171,7 @@ local function forget_group(t, g)
     end
 
     call('HDEL', p.groups, g.name)
-    Start.close_start(t, g)
+    Start.forget_start(t, g)
     LogQueue.leave(p.root, g.name, p.name)
 end
 

@@ -52,7 +52,8 @@ end)
 
 -- log_lanes: lanes of a queue, in the order in which they came.
 -- At most 1,000.  newest and oldest are message timestamps.  committed and
--- lease_deadline are those of the queue mode.  Errors: NOQUEUE.
+-- lease_deadline are those of the queue mode, which has passed the messages before
+-- its start.  Errors: NOQUEUE.
 -- Cost: O(limit).
 LogList.log_lanes = Log.with_log(function(_, args, t)
     local offset, now = args.offset, t.c.now
@@ -70,10 +71,13 @@ LogList.log_lanes = Log.with_log(function(_, args, t)
         local cur = cursors[i] and Lane.cursor(cursors[i])
 
         if lane then
+            local first = mode and mode.mode == 't'
+                          and Group.first_pending(t, mode, lane, cur)
+
             Lib.append(out, lane.l, lane.name, Lib.text(lane.created),
                        lane.head, lane.next, lane.last,
                        lane.head < lane.next and firsts[i] or '',
-                       cur and cur.committed or '',
+                       cur and cur.committed or first and first - 1 or '',
                        cur and Lane.is_leased(cur, now) and cur.expiry or '')
         end
     end

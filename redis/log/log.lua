@@ -57,6 +57,7 @@
 --             decimal conversions in every push
 --     rr      The retention pass over consumed messages: due.lua
 --     o + g   "ct:mode:from:new" while the group's start is open: start.lua
+--     k + g   "ct:mode:from:" of a start that a seek has set: start.lua
 --     tr      The last trace number
 --     rl, rd  The positions of running partition and dead-letter repairs
 --

@@ -40,6 +40,15 @@ function LogRead.message_of(t, l, id)
 end
 
 
+-- Returns an offset up to which a group has passed a message's partition, or nothing.
+-- Without a cursor, a message before the group's start counts as passed.
+local function passed_offset(group, cursor, message)
+    return cursor and cursor.committed
+           or group.mode == 't' and tonumber(message.ms) < group.from
+              and tonumber(message.offset)
+end
+
+
 -- What the groups of a queue have of a message of a lane: name, committed,
 -- live lease or nothing, its end, moment of the last commit.
 local function tell_groups(out, t, l, m)
@@ -51,12 +60,9 @@ local function tell_groups(out, t, l, m)
         local text = call('HGET', g.cursors, l)
         local cur = text and Lane.cursor(text)
         local live = cur and Lane.is_leased(cur, t.c.now)
+        local passed = passed_offset(g, cur, m)
 
-        -- what is before the beginning of a group counts as passed
-        Lib.append(out, g.name,
-                   cur and Lib.text(cur.committed)
-                   or (g.mode == 't' and tonumber(m.ms) < g.from
-                       and m.offset or ''),
+        Lib.append(out, g.name, passed and Lib.text(passed) or '',
                    live and cur.lease or '',
                    live and Lib.text(cur.expiry) or '',
                    cur and Lib.text(cur.consumed) or '')
@@ -229,8 +235,8 @@ local function queues_of(c, args)
 end
 
 
--- What groups have of a lane's messages: the cursor of the queue mode, if
--- any; what each of some others has committed; and how many groups there are.
+-- What groups have of a lane's messages: the queue mode and its cursor, if any;
+-- some other groups with theirs; and how many groups there are.
 local function consumption(t, lane)
     local groups, total = Lane.groups_of(t, GROUPS)
     local queue, others = nil, {}
@@ -240,9 +246,9 @@ local function consumption(t, lane)
         local cur = text and Lane.cursor(text)
 
         if g.name == '__QUEUE_MODE__' then
-            queue, lane.mode = cur or nil, true
+            queue, lane.mode = cur or nil, g
         else
-            others[#others + 1] = cur and cur.committed or 0
+            others[#others + 1] = { group = g, cursor = cur }
         end
     end
 
@@ -265,10 +271,13 @@ local function tell(c, out, m)
 
     local queue, offset = lane.queue, tonumber(m.offset)
 
-    for i = 1, #lane.others do
-        passed = passed + (lane.others[i] >= offset and 1 or 0)
+    for _, other in ipairs(lane.others) do
+        if (passed_offset(other.group, other.cursor, m) or 0) >= offset then
+            passed = passed + 1
+        end
     end
 
+    local committed = lane.mode and passed_offset(lane.mode, queue, m)
     local live = queue and Lane.is_leased(queue, c.now)
                  and offset > queue.committed and offset <= queue.last
 
@@ -277,7 +286,7 @@ local function tell(c, out, m)
         m.sealed, m.id, m.trace, m.payload, t.labels[1] or '',
         t.labels[2] or '',
         call('HEXISTS', t.p.row_of, lane.l .. ':' .. m.id),
-        lane.mode and 1 or 0, queue and Lib.text(queue.committed) or '',
+        lane.mode and 1 or 0, committed and Lib.text(committed) or '',
         live and Lib.text(queue.expiry) or '', Lib.text(lane.groups),
         Lib.text(passed)
     })

@@ -7,6 +7,10 @@
 --
 -- A pop without start parameters uses the start of the group's first pop from
 -- the queue.  "new" and "now" refer to the first pop that used them.
+--
+-- A seek of all partitions writes no cursors, but only sets the start.  A state
+-- field tells that start from a pop's, because only a seek gives up the messages
+-- before it.
 
 local Start = ...
 local Lib, Lane = require('lib.lib'), require('log.lane')
@@ -54,6 +58,22 @@ end
 
 function Start.close_start(log, group)
     call('HDEL', log.p.hot, field_of(group))
+end
+
+
+-- Records that a seek has set the group's present start.
+function Start.mark_seek(log, group)
+    call('HSET', log.p.hot, 'k' .. group.g, signature(group))
+end
+
+
+function Start.is_from_seek(log, group)
+    return call('HGET', log.p.hot, 'k' .. group.g) == signature(group)
+end
+
+
+function Start.forget_start(log, group)
+    call('HDEL', log.p.hot, field_of(group), 'k' .. group.g)
 end
 
 
