@@ -160,7 +160,7 @@ end
 
 -- Which messages of a list are for a line that has a filter, list itself where
 -- all are.
-local function chosen(root, line, list)
+local function apply_filter(root, line, list)
     local program, some = filter_of(root, line), nil
 
     if not program then
@@ -182,6 +182,20 @@ local function chosen(root, line, list)
 end
 
 
+-- The messages of a list that are for a line.  The list remembers them, so that
+-- the limits and the publish evaluate each filter once.
+local function chosen(root, line, list)
+    if not line.filtered then
+        return list
+    end
+
+    list.chosen = list.chosen or {}
+    list.chosen[line] = list.chosen[line] or apply_filter(root, line, list)
+
+    return list.chosen[line]
+end
+
+
 function Publish.stored_bytes(list)
     local bytes = #list * Publish.COPY_OVERHEAD
 
@@ -193,18 +207,40 @@ function Publish.stored_bytes(list)
 end
 
 
--- Returns how many bytes publishing the list would store, after filters.
-function Publish.fanout_bytes(root, topic, list)
-    local all = Publish.stored_bytes(list)
-    local total = topic.log and all or 0
+-- Returns the comparisons and operators of all filters, which each message costs.
+function Publish.filter_steps(root, topic)
+    local steps = 0
 
     for _, line in ipairs(topic.fan) do
-        total = total + (line.filtered
-                         and Publish.stored_bytes(chosen(root, line, list))
-                         or all)
+        steps = steps + #(line.filtered and filter_of(root, line) or NONE)
     end
 
-    return total
+    return steps
+end
+
+
+-- Returns how many copies the subscriptions and snapshots would get after filters,
+-- and the bytes of their bodies.
+function Publish.count_copies(root, topic, list)
+    local all, count, bytes = Publish.stored_bytes(list), 0, 0
+
+    for _, line in ipairs(topic.fan) do
+        local some = chosen(root, line, list)
+
+        count = count + #some
+        bytes = bytes + (some == list and all or Publish.stored_bytes(some))
+    end
+
+    return count, bytes - count * Publish.COPY_OVERHEAD
+end
+
+
+-- Returns how many bytes publishing the list would store, after filters.
+function Publish.fanout_bytes(root, topic, list)
+    local count, bytes = Publish.count_copies(root, topic, list)
+
+    return bytes + count * Publish.COPY_OVERHEAD
+           + (topic.log and Publish.stored_bytes(list) or 0)
 end
 
 
@@ -256,29 +292,28 @@ local function targets(root, fan, list, size)
 
     for i = 1, #fan do
         local line = fan[i]
-        local s = line.letter ~= 'n' and call('HGET', line.key, 's')
-        local p = s and Keys.plan(root, s)
-                  or line.letter ~= 'n' and Restore.restore_sub(root, line.id)
+        local some = chosen(root, line, list)
 
-        if p or line.letter == 'n' then
-            local some = line.filtered and chosen(root, line, list) or list
+        if some[1] and line.letter == 'n' then
+            n = n + 1
+            keys[n], lists[n], plans[n] = line.key, some, false
 
-            if some[1] then
-                if p and size > p.limit then
-                    p = Sub.grow(p, size)
-                end
+        elseif some[1] then
+            local s = call('HGET', line.key, 's')
+            local p = s and Keys.plan(root, s) or Restore.restore_sub(root, line.id)
 
-                if p and p.fifo and not p.is_y then
-                    FifoSend.can_append_late(p, Context.now())
-                    queues[#queues + 1] = { p, some }
+            if p and size > p.limit then
+                p = Sub.grow(p, size)
+            end
 
-                else
-                    n = n + 1
-                    lists[n], plans[n] = some, p or false
-                    -- S: comes back behind what a seek brings
-                    keys[n] = not p and line.key
-                              or p.is_y and Sub.pending(p) or p.m
-                end
+            if p and p.fifo and not p.is_y then
+                FifoSend.can_append_late(p, Context.now())
+                queues[#queues + 1] = { p, some }
+
+            elseif p then
+                n = n + 1
+                -- S: comes back behind what a seek brings
+                keys[n], lists[n], plans[n] = p.is_y and Sub.pending(p) or p.m, some, p
             end
         end
     end

@@ -10,16 +10,29 @@ local DefaultLimit = require('lib.default_limit')
 local find, format, match = string.find, string.format, string.match
 local floor = math.floor
 
-local FANOUT = 20000            -- messages times subscriptions of a call,
-local BYTES = 1073741824        -- and bytes of their bodies times these
+local FANOUT = 20000            -- copies that a call makes, after filters,
+local BYTES = 1073741824        -- and the bytes of their bodies
+local STEPS_PER_COPY = 100      -- filter steps that the limit allows for each copy
 
 
-local function check_fanout(amount, unit, copies, limit, directive)
-    if amount * copies > limit then
+-- The advice ignores filters, so that it holds for any messages.
+local function check_fanout(amount, unit, targets, stored, limit, directive)
+    if stored > limit then
         Report.fail('LIMIT', format('Publishing %.0f %s to %d subscriptions and '
-            .. 'snapshots exceeds the fan-out limit of %.0f %s (%s). '
-            .. 'Publish at most %.0f %s per request.', amount, unit, copies,
-            limit, unit, directive, floor(limit / copies), unit))
+            .. 'snapshots would store %.0f %s, which exceeds the fan-out limit of '
+            .. '%.0f %s (%s). Publish at most %.0f %s per request.', amount, unit,
+            targets, stored, unit, limit, unit, directive, floor(limit / targets), unit))
+    end
+end
+
+
+-- Filters that match nothing make no copies, but could block Redis for seconds.
+local function check_filters(messages, steps, limit)
+    if messages * steps > limit then
+        Report.fail('LIMIT', format('Filtering %.0f messages would take %.0f steps, '
+            .. 'which exceeds the limit of %.0f (%d times queues_pubsub_max_fanout). '
+            .. 'Publish at most %.0f messages per request.', messages, messages * steps,
+            limit, STEPS_PER_COPY, floor(limit / steps)))
     end
 end
 
@@ -44,7 +57,7 @@ local function publish(root, args)
                   or Report.fail('DAMAGED', Catalog.lost_record('topic', args[1]))
     local max_messages, max_bytes = match(args[#args], '^(%d+) (%d+)$')
     local n, list, bytes = #args - (max_messages and 1 or 0), {}, 0
-    local copies = #topic.fan
+    local targets = #topic.fan
 
     if n < 3 or n % 2 == 0 or n > 2 * Lib.BATCH + 1 then
         return Report.wrong('topic_publish')
@@ -61,13 +74,21 @@ local function publish(root, args)
         bytes = bytes + #body
     end
 
-    check_fanout(#list, 'messages', copies, tonumber(max_messages) or FANOUT,
-                 'queues_pubsub_max_fanout')
-    check_fanout(bytes, 'bytes', copies, tonumber(max_bytes) or BYTES,
-                 'queues_pubsub_max_fanout_size')
+    max_messages, max_bytes = tonumber(max_messages) or FANOUT, tonumber(max_bytes) or BYTES
 
-    -- Filters are evaluated twice only if the upper bound does not fit.
-    local bound = (copies + 1) * (bytes + #list * Publish.COPY_OVERHEAD)
+    -- Copies are counted only if an upper bound does not fit.
+    if #list * targets > max_messages or bytes * targets > max_bytes then
+        check_filters(#list, Publish.filter_steps(root, topic), STEPS_PER_COPY * max_messages)
+
+        local copies, copied_bytes = Publish.count_copies(root, topic, list)
+
+        check_fanout(#list, 'messages', targets, copies, max_messages,
+                     'queues_pubsub_max_fanout')
+        check_fanout(bytes, 'bytes', targets, copied_bytes, max_bytes,
+                     'queues_pubsub_max_fanout_size')
+    end
+
+    local bound = (targets + 1) * (bytes + #list * Publish.COPY_OVERHEAD)
 
     if bound > Memory.SMALL_WRITE and bound > Memory.free_memory(1) then
         Memory.require_memory(Publish.fanout_bytes(root, topic, list),

@@ -63,7 +63,7 @@ the project comes from the request path
 
 
 
-=== TEST 3: queues_pubsub_max_fanout: limits messages times subscriptions
+=== TEST 3: queues_pubsub_max_fanout: limits the copies of a publish
 --- http_config
     $TEST_NGINX_QUEUES
     queues_pubsub_max_fanout 6;
