@@ -4,11 +4,11 @@
 -- step.
 --
 -- In a standard queue, that place takes one read, and in a FIFO queue a binary
--- search per group.  The scan starts at the first moved message.  A bulk
--- request resumes the previous scan, except in a FIFO queue.  Once a redrive
--- may have returned messages, an id that is not at its place needs the scan
--- too.  In each worker, a project's scans take turns, so a request can outlast
--- queues_redis_timeout.
+-- search per group.  The scan starts at the first moved message.  In a standard
+-- queue, a bulk request resumes the previous scan, and a search for one id uses
+-- queue/summary.lua.  Once a redrive may have returned messages, an id that is
+-- not at its place needs the scan too.  In each worker, a project's scans take
+-- turns, so a request can outlast queues_redis_timeout.
 
 local Lookup = ...
 local FifoDue, Fifo = require('fifo.due'), require('fifo.fifo')
@@ -24,7 +24,7 @@ local RunNow = require('queue.run_now')
 local TokenField = require('queue.token_field')
 local Redrive, Entry = require('queue.redrive'), require('queue.entry')
 local Scan, Totals = require('queue.scan'), require('queue.totals')
-local Overrun = require('queue.overrun')
+local Overrun, Summary = require('queue.overrun'), require('queue.summary')
 local Finished = require('queue.finished')
 local Progress = require('queue.progress')
 local Arguments, Expiry = require('lib.arguments'), require('queue.expiry')
@@ -91,11 +91,11 @@ local function search_moved(scan, moved_since)
 
     if scan.start then
         last = Lib.after(scan.start, boundary) and scan.start or boundary
-        Scan.scan_stream(scan, last, '+', consider_entry)
+        scan.scan_stream(scan, last, '+', consider_entry)
     end
 
-    Scan.scan_stream(scan, boundary, last, consider_entry)
-    Scan.scan_stream(scan, unmoved, boundary, consider_entry)
+    scan.scan_stream(scan, boundary, last, consider_entry)
+    scan.scan_stream(scan, unmoved, boundary, consider_entry)
 
     if scan.start and scan.found[1] then
         Moved.set_last_found(plan, scan.found[#scan.found].id)
@@ -135,8 +135,8 @@ function standard.search(scan, own_ids, moved_since)
                          or Scan.last_id_at(moved_since - 1)
 
         scan.phase = PLAIN_PHASES       -- also if they were skipped
-        Scan.scan_stream(scan, boundary, last, consider_grouped, plan.z)
-        Scan.scan_stream(scan, after, boundary, consider_grouped, plan.z)
+        scan.scan_stream(scan, boundary, last, consider_grouped, plan.z)
+        scan.scan_stream(scan, after, boundary, consider_grouped, plan.z)
     end
 end
 
@@ -347,11 +347,12 @@ function fifo.search(scan, own_ids, moved_since)
 
     local last = scan.last_id and match(scan.last_id, '^%d+') or '-inf'
 
-    -- Bulk requests mostly name the first messages of neighboring groups, so
-    -- these go first.  The phase must exist in every step, even if it is empty.
+    -- Requests mostly name the first messages of groups, so these go first.  The
+    -- phase must exist in every step, even if it is empty.  The next one covers it
+    -- again, because a group's score can rise between steps.
     Scan.scan_index(scan, scan.plan.x,
-                    own_ids[2] and scan.first_id and Lib.sent(scan.first_id) - 1
-                    or '+inf', last, bisect_group)
+                    scan.first_id and Lib.sent(scan.first_id) - 1 or '+inf', last,
+                    bisect_group)
     Scan.scan_index(scan, scan.plan.x, '-inf', last, bisect_group)
 
     if moved_since then
@@ -489,6 +490,8 @@ local function step(plan, has_progress, args, act, route)
     scan.original_ids, scan.indexes = {}, {}
     scan.found, scan.unpacked, scan.start = {}, 0, start
     scan.batches_read = tonumber(batches_read or 0)
+    scan.only_id = not (start or uuids[2]) and MessageId.original_id(uuids[1])
+    scan.scan_stream = (scan.only_id and Summary or Scan).scan_stream
     scan.shows_records = act == show and plan.keeps_finished
 
     for index, uuid in ipairs(uuids) do
@@ -502,6 +505,7 @@ local function step(plan, has_progress, args, act, route)
 
     if known_id and scan.left > 0 then
         kind.search(scan, { known_id })
+        scan.phase = 0              -- later steps have only the search below
     end
 
     if scan.left > 0 then

@@ -168,7 +168,11 @@ subtest 'a waiter does not repeat its scan' => sub {
 
     my @reads = reads_of($id);
 
-    cmp_ok(scalar(grep { $_->{commands} > 100 } @reads), '==', 1, 'with one long step');
+    cmp_ok(scalar(grep { $_->{commands} > 40 } @reads), '==', 1, 'with one long step');
+
+    job($queue, $id);
+    cmp_ok($reads[-1]{commands}, '<', (reads_of($id))[-1]{commands},
+           'and then reads less than a repeated search');
 };
 
 subtest 'replies and pages' => sub {
