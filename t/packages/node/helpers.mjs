@@ -63,3 +63,24 @@ export async function startProxy(handle) {
   server.on("connection", (socket) => socket.unref())
   return `http://127.0.0.1:${server.address().port}`
 }
+
+/** A proxy that records the sends and the received handles. If `isFull(data, handle)`, a send gets the 429 of a full project. */
+export async function startRecorder(isFull = () => false) {
+  const [sends, handles, othersWithHandle] = [[], [], []]
+  const url = await startProxy(async ({ method, url, headers: { "receipt-handle": handle }, body }, forward) => {
+    if (method === "POST" && /\/messages(\?|$)/.test(url)) {
+      const request = JSON.parse(body)
+      const data = (request.messages ?? [request]).map((message) => JSON.parse(message.body))
+      sends.push({ data, handle })
+      if (isFull(data, handle)) return [429, JSON.stringify({ error: "project_limit", message: "full" })]
+    } else if (handle) {
+      othersWithHandle.push(url)
+    }
+    const reply = await forward()
+    if (url.endsWith("/receive") && reply?.[0] === 200) handles.push(...JSON.parse(reply[1]).messages.map(({ receiptHandle }) => receiptHandle))
+    return reply
+  })
+  /** The different headers of the requests that had this data. */
+  const handlesOf = (value) => [...new Set(sends.filter(({ data }) => data.includes(value)).map(({ handle }) => handle))]
+  return { url, sends, handles, handlesOf, othersWithHandle }
+}

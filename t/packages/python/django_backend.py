@@ -24,6 +24,7 @@ from django.utils import timezone
 
 from helpers import until
 from ngx_queues import PermanentError, Queue, Worker
+from ngx_queues._http import Client
 
 
 def tasks_setting(**options):
@@ -65,6 +66,16 @@ class Backend(unittest.TestCase):
         with contextlib.suppress(ArithmeticError, LookupError, ValueError):
             backend.worker().drain()
         return enqueued.task.get_result(enqueued.id)
+
+    def test_only_a_task_enqueues_with_a_receipt_handle(self):
+        Queue("default", priorities=True).configure()
+        with mock.patch.object(Client, "format_request", autospec=True,
+                               side_effect=Client.format_request) as requests:
+            tasks.chain.enqueue()
+            backend.worker().drain()
+        self.assertEqual(
+            ["Receipt-Handle: " in call.args[4] for call in requests.mock_calls
+             if call.args[2].endswith("/messages")], [False, True, True, True])
 
     @with_options(queues={"default": {"fair_groups": True, "schedules": [
         {"name": "plain", "cron": "@yearly"},

@@ -88,7 +88,7 @@ class Package(unittest.TestCase):
             slot.read(loop.wait(slot.executor.descriptors()))
         self.queue.send("a")
         [lease] = slot.leases = leases_of(
-            self.queue.name,
+            self.queue,
             self.queue.request("POST", "/messages/receive", {}),
             worker._policies, print)
 

@@ -16,21 +16,29 @@ const { shared } = require("./shared")
  * @property {string} json
  * @property {number} bytes
  * @property {number} calledAt
+ * @property {Record<string, string>} [jobHeader] Set if a running job has made it.
  * @property {Ended} [after] The previous call of its sequence.
  * @property {(result: SendResult) => void} resolve
  * @property {(error: unknown) => void} reject
  */
 
-/** @type {Map<string, Batch>} By the sender's identity: a batch that has not started, and waits for no other call. */
+/** @type {Map<string, Batch>} By kindOf(): a batch that has not started, and waits for no other call. */
 const openBatches = shared("openBatches", new Map())
 /** @type {Map<string | undefined, { ended: Ended, batch?: Batch }>} The last unfinished call of each sequence. */
 const lastCalls = shared("lastCalls", new Map())
+
+/**
+ * Equal for sends that can share a request. Its one receipt handle serves the sends of all jobs, but must not serve any other.
+ * @param {Sender} sender @param {Send} send
+ */
+const kindOf = (sender, send) => send.jobHeader ? `${sender.identity} from jobs` : sender.identity
 
 /** One request. Sends can join it until it starts, which is in the next promise job at the earliest. */
 class Batch {
   followsFailure = false
 
   #sender
+  #kind
   #sends
   #bytes
   #isOpen = true
@@ -41,6 +49,7 @@ class Batch {
     this.calledAt = first.calledAt
     this.retryMs = sender.limits.retryMs
     this.#sender = sender
+    this.#kind = kindOf(sender, first)
     this.#sends = [first]
     this.#bytes = first.bytes
     this.#run(first.after)
@@ -48,7 +57,7 @@ class Batch {
 
   /** Returns whether the send fits. @param {Sender} sender @param {Send} send */
   join(sender, send) {
-    if (!this.#isOpen || sender.identity !== this.#sender.identity) return false
+    if (!this.#isOpen || kindOf(sender, send) !== this.#kind) return false
     if (this.#sends.length >= sender.limits.sends || this.#bytes + send.bytes > sender.limits.bytes) return false
     if (send.calledAt - this.#sends[0].calledAt > sender.limits.ageMs) return false
     this.calledAt = send.calledAt
@@ -76,7 +85,8 @@ class Batch {
   async #run(after) {
     if (after) this.followsFailure = await after
     try {
-      const results = await this.#sender.post(() => this.#encode(), { call: this, maxMessages: this.#sender.limits.sends })
+      const [{ jobHeader }] = this.#sends
+      const results = await this.#sender.post(() => this.#encode(), { call: this, maxMessages: this.#sender.limits.sends, jobHeader })
       this.#sends.forEach(({ resolve }, index) => resolve(results[index]))
     } catch (error) {
       this.#close()
@@ -94,7 +104,7 @@ class Batch {
 
   #close() {
     this.#isOpen = false
-    if (openBatches.get(this.#sender.identity) === this) openBatches.delete(this.#sender.identity)
+    if (openBatches.get(this.#kind) === this) openBatches.delete(this.#kind)
   }
 }
 
@@ -107,12 +117,14 @@ function setLastCall(sequence, ended, batch) {
 /** @param {Sender} sender @param {string} json @param {string} [sequence] @returns {Promise<SendResult>} */
 function sendInOrder(sender, json, sequence) {
   const previous = lastCalls.get(sequence)
-  let batch = previous ? previous.batch : openBatches.get(sender.identity)
+  const jobHeader = sender.jobHeader()
+  let batch = previous?.batch
   const result = new Promise((resolve, reject) => {
-    const send = { json, bytes: Buffer.byteLength(json), calledAt: performance.now(), after: previous?.ended, resolve, reject }
+    const send = { json, bytes: Buffer.byteLength(json), calledAt: performance.now(), jobHeader, after: previous?.ended, resolve, reject }
+    if (!previous) batch = openBatches.get(kindOf(sender, send))
     if (batch?.join(sender, send)) return
     batch = new Batch(sender, send)
-    if (!previous) openBatches.set(sender.identity, batch)
+    if (!previous) openBatches.set(kindOf(sender, send), batch)
   })
   if (sequence) setLastCall(sequence, result.then(() => false, isTemporary), batch)
   return result

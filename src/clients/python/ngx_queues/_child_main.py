@@ -16,7 +16,7 @@ from multiprocessing.connection import Connection
 from typing import NamedTuple
 
 from . import _django, _gevent, _logs, _sqlalchemy
-from ._handlers import Application, Job
+from ._handlers import Application
 from ._outcomes import Outcome
 from ._runner import Runner
 from ._types import InterruptReason
@@ -153,9 +153,10 @@ def _run_jobs(pipe: Connection, runner: Runner) -> None:
 
     send(None)
     # An interruption that comes too late also ends the child.
-    while isinstance(job := pipe.recv(), Job):
+    while isinstance(work := pipe.recv(), tuple):
+        job, receipt = work
         job._on_progress = send
-        outcome = runner.run(job)
+        outcome = runner.run(job, receipt)
         job._on_progress = None
         for stream in sys.stdout, sys.stderr:  # a kill would lose these
             with contextlib.suppress(AttributeError, OSError, ValueError):

@@ -1,8 +1,8 @@
 """The child processes that run handlers.
 
 A child sends None when it is ready. For each job, it then sends any number of
-percentages and one Outcome. The parent sends jobs, the reason of an
-interruption before its signal, and None to request the exit.
+percentages and one Outcome. The parent sends jobs with their receipts, the
+reason of an interruption before its signal, and None to request the exit.
 """
 
 import atexit
@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterator
 
 from . import _django, _gevent, _logs
 from ._child_main import Inheritance, main, private_pipes
-from ._handlers import Application, Job
+from ._handlers import Application, Job, Receipt
 from ._outcomes import Outcome
 from ._slot import Exit
 from ._types import InterruptReason
@@ -82,8 +82,8 @@ class Child:
         self._is_ready = True
         return event
 
-    def start(self, job: Job) -> None:
-        self._pipe.send(job)
+    def start(self, job: Job, receipt: Receipt) -> None:
+        self._pipe.send((job, receipt))
 
     def interrupt(self, reason: InterruptReason) -> None:
         with contextlib.suppress(OSError):  # read() finds that it has died

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from . import _django, _time as time
 from ._dispatcher import Dispatcher
 from ._errors import log
-from ._handlers import Call, Job, Policy
+from ._handlers import Call, Job, Policy, Receipt
 from ._loop import Loop
 from ._outcomes import Outcome
 from ._slot import Exit
@@ -95,9 +95,9 @@ class TaskExecutor:
     def read(self, readable: set[int] | None) -> Outcome | Exit | None:
         return self._events.pop(0) if self._events else None
 
-    def start(self, job: Job) -> None:
+    def start(self, job: Job, receipt: Receipt) -> None:
         self._job = job
-        self._in_event_loop(self._create_task, job, self._events)
+        self._in_event_loop(self._create_task, job, receipt, self._events)
 
     def interrupt(self, reason: InterruptReason) -> None:
         self._in_event_loop(self._cancel, reason)
@@ -114,15 +114,17 @@ class TaskExecutor:
             with contextlib.suppress(RuntimeError):  # the loop is closed
                 self._in_event_loop(self._abandon, job)
 
-    def _create_task(self, job: Job, events: list[Outcome | Exit]) -> None:
-        self._task = asyncio.create_task(self._run(job), name=job.name)
+    def _create_task(self, job: Job, receipt: Receipt,
+                     events: list[Outcome | Exit]) -> None:
+        self._task = asyncio.create_task(self._run(job, receipt), name=job.name)
         self._task.add_done_callback(functools.partial(self._end, events))
         self._tasks.add(self._task)
 
-    async def _run(self, job: Job) -> Outcome:
+    async def _run(self, job: Job, receipt: Receipt) -> Outcome:
         application = self._worker._application
         async with _django.own_connections():
-            with Call(application, job) as call, application.around(job):
+            with (Call(application, job, receipt) as call,
+                  application.around(job)):
                 value = call.function(job)
                 is_awaitable = inspect.isawaitable(value)
                 call.value = await value if is_awaitable else value

@@ -5,7 +5,7 @@ from typing import NamedTuple, Protocol
 
 from . import _time as time
 from ._errors import log
-from ._handlers import Job
+from ._handlers import Job, Receipt
 from ._lease import Lease
 from ._loop import Loop
 from ._outcomes import Outcome
@@ -41,7 +41,7 @@ class Executor(Protocol):
     def read(self, readable: set[int] | None) -> int | Outcome | Exit | None:
         """Returns a percentage or another event, if there is one."""
 
-    def start(self, job: Job) -> None:
+    def start(self, job: Job, receipt: Receipt) -> None:
         """An Outcome or an Exit follows."""
 
     def interrupt(self, reason: InterruptReason) -> None:
@@ -241,7 +241,7 @@ class Slot:
         if not lease.prepare():
             return
         try:
-            self.executor.start(lease.job)
+            self.executor.start(lease.job, lease.receipt)
         except RecursionError as error:  # json nests deeper than pickle
             lease.fail(error.with_traceback(None))
         except OSError:  # the child died while it was idle

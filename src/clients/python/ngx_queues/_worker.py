@@ -253,11 +253,11 @@ class Worker:
         # The longest timeout replaces heartbeats, also at a breakpoint.
         response = queue.request("POST", "/messages/receive", {
             "waitSeconds": 0, "visibilityTimeoutSeconds": MAX_DELAY_SECONDS})
-        leases = leases_of(queue.name, response, self._policies, on_error)
+        leases = leases_of(queue, response, self._policies, on_error)
         for lease in leases:
             try:
                 if lease.prepare():
-                    lease.end(runner.run(lease.job))
+                    lease.end(runner.run(lease.job, lease.receipt))
             finally:
                 if not lease.route:  # KeyboardInterrupt
                     lease.release()

@@ -5,7 +5,7 @@ import decimal
 from typing import TYPE_CHECKING
 
 from asgiref.sync import sync_to_async
-from django.db import connection
+from django.db import connection, transaction
 from django.tasks import task
 
 from ngx_queues import PermanentError, Postpone
@@ -39,3 +39,15 @@ async def describe(context: TaskContext, seconds=0):
     await asyncio.sleep(seconds)
     return [context.task_result.id,
             await sync_to_async(lambda: connection.in_atomic_block)()]
+
+
+@task
+def chain():
+    with transaction.atomic():
+        repeat.enqueue("after the commit")
+    chain_async.enqueue()
+
+
+@task
+async def chain_async():
+    await repeat.aenqueue("async")
