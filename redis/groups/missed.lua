@@ -2,8 +2,8 @@
 -- came back at the end, a key that is sent often would never run.  So a queue with places
 -- records a missed turn, and gives it back when a replacement takes its place there.
 --
---     Key.slots    hash: "t" and a group → "TURN TIME": its score in Key.turns, and when
---                        it missed that turn
+--     Key.slots    hash: "t" and a group → "TURN TIME": its last turn, and when it
+--                        missed the next one
 --
 -- A group has one such turn, however many keys it has.
 
@@ -21,12 +21,16 @@ local function parse(value)
 end
 
 
--- Call it before these groups leave Key.turns.
-function MissedTurns.record(queue, groups)
+-- Call it before these groups leave Key.turns.  held has the counts of slots that a receive
+-- has yet to write.
+function MissedTurns.record(queue, groups, held)
     local fields, now = {}, Lib.text(Context.now())
+    local counts = try('HMGET', queue[Key.slots], unpack(groups))
 
-    for index, turn in ipairs(try('ZMSCORE', queue[Key.turns], unpack(groups))) do
-        if turn then
+    for index, score in ipairs(try('ZMSCORE', queue[Key.turns], unpack(groups))) do
+        if score then
+            local turn = Groups.last_turn(score, held[groups[index]] or counts[index])
+
             append_pair(fields, PREFIX .. groups[index], Lib.text(turn) .. ' ' .. now)
         end
     end
@@ -49,7 +53,7 @@ function MissedTurns.suspend(queue, groups)
     end
 
     if empty[1] then
-        MissedTurns.record(queue, empty)
+        MissedTurns.record(queue, empty, {})
         try('ZREM', queue[Key.turns], unpack(empty))
     end
 end
@@ -68,7 +72,9 @@ function MissedTurns.restore(queue, groups)
         local turn = parse(value)
 
         if turn then
-            append_pair(turns, turn, groups[index])
+            local running = tonumber(call('HGET', queue[Key.slots], groups[index]))
+
+            append_pair(turns, Groups.score(turn, running), groups[index])
         end
     end
 

@@ -41,7 +41,7 @@ function Parking.park(queue, limit, now, count)
     end
 
     if parked[1] then
-        Groups.enter(queue, Groups.open(queue, limit, true), groups)
+        Groups.enter(queue, Groups.open(queue, limit), groups)
         call('ZADD', queue[Key.deadlines], 'XX', unpack(scores))
         Waits.free_slots(queue, parked, true)
     end

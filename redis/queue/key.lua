@@ -16,9 +16,9 @@
 --     d     hash: id → "token:count:first:last", which are the token field
 --           (queue/token_field.lua), the receive count, and the first and last
 --           receive times
---     o     sorted set: fair group that may deliver → its turn.  Group 0 is m
---           and the due messages without a group.
---     g     hash, if groups have a limit: group → the slots that it holds, and
+--     o     sorted set: fair group that may deliver → its score: see Groups.BUSY.
+--           Group 0 is m and the due messages without a group.
+--     g     hash, in a fair queue: group → the slots that it holds, and
 --           the id of a running message → its group.  In any queue, it also
 --           has the fields of keyed/places.lua and groups/missed.lua.
 --

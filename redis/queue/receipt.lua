@@ -146,11 +146,11 @@ end
 
 -- In a fair queue, a message holds a slot only while it runs.  A late extension makes
 -- it run again.
-local function update_slots(queue, limit, ids_by_state)
+local function update_slots(queue, ids_by_state)
     Waits.free_slots(queue, ids_by_state.waiting)
     Waits.free_slots(queue, ids_by_state.due, true)
 
-    if limit > 0 and ids_by_state.running[1] then
+    if ids_by_state.running[1] then
         Groups.take_slots(queue, ids_by_state.running)
     end
 end
@@ -210,7 +210,7 @@ local function move_singles(p, ids, singles, cutoff, now, out, seen, limit)
     end
 
     if limit then
-        update_slots(p, limit, ids_by_state)
+        update_slots(p, ids_by_state)
     end
 
     return first, earlier, waits and waits.has_begun

@@ -121,7 +121,7 @@ local function handler(has_header, read_state)
                 end
 
                 if group_limit and not (turns or problem) then
-                    turns = SendStandard.open_groups(queue, group_limit, fields, priority)
+                    turns = SendStandard.open_groups(queue, group_limit, fields)
                 end
 
                 request.reply = problem or queue.head .. Append.bodies(

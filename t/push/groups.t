@@ -27,6 +27,20 @@ subtest 'a quiet group is not behind a backlog' => sub {
     like(groups(($hook->messages)[0 .. 3]), qr/quiet/, 'and it is among the first 4');
 };
 
+subtest 'slow deliveries do not take the whole concurrency' => sub {
+    my $hook = $push->subscribe(queue => { fairGroups => \1 }, batchSize => 1, maxConcurrency => 2,
+                                timeoutSeconds => 60);
+
+    $hook->on({ hold => 'slow' }, {});
+    $hook->send(messages('slow'));
+    $hook->wait(1);
+    $hook->send(messages((qw/slow quick/) x 5));
+    $hook->wait(11);
+    is(groups(($hook->messages)[1 .. 5]), 'quick quick quick quick quick', 'the idle group goes first');
+    $push->endpoint->release('slow', always => 1);
+    ok($hook->done, 'all are delivered');
+};
+
 subtest 'groups at their limit wait quietly' => sub {
     my $hook = $push->subscribe(queue => { maxInFlightPerGroup => 2 }, batchSize => 1,
                                 timeoutSeconds => 60);

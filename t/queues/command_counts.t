@@ -30,12 +30,12 @@ sub runs_at_most {
 }
 
 sub job_commands {
-    my ($queue) = @_;
+    my ($queue, $body) = @_;
     my @jobs;
 
     advance(1);
 
-    return { send => commands(sub { send_to($queue, 0, '_1') }),
+    return { send => commands(sub { send_to($queue, 0, $body) }),
              receive => commands(sub { @jobs = receive_from($queue, 1) }),
              ack => commands(sub { settle($queue, undef, @jobs) }) };
 }
@@ -93,16 +93,18 @@ subtest 'the status of a queue' => sub {
 
 subtest 'a job' => sub {
     for my $case ([ plain => [], send => 5, receive => 9, ack => 10 ],
-                  [ fair => [ fg => 1 ], send => 6, receive => 9, ack => 10 ],
+                  [ fair => [ fg => 1 ], send => 5, receive => 9, ack => 10 ],
+                  [ grouped => [ fg => 1 ], send => 12, receive => 17, ack => 14 ],
                   [ recorded => [ fr => 3600 ], send => 5, receive => 9, ack => 19 ],
                   [ 'recorded with its body' => [ fr => 3600, kb => 1 ], send => 5, receive => 9, ack => 19 ])
     {
         my ($name, $settings, %limits) = @$case;
         my $queue = create('q' . serial(), @$settings);
+        my $body = $name eq 'grouped' ? 'a1' : '_1';
 
-        job_commands($queue) for 1, 2;      # a queue's first jobs do more
+        job_commands($queue, $body) for 1, 2;      # a queue's first jobs do more
 
-        my $counts = job_commands($queue);
+        my $counts = job_commands($queue, $body);
 
         runs_at_most($limits{$_}, $counts->{$_}, "$name, $_") for sort keys %$counts;
     }

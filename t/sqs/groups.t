@@ -94,6 +94,12 @@ for my $protocol (qw/json query/) {
         put($name, 'quiet');
         like(groups(receive($name, 3)), $expected, "behind a backlog with FairGroups=$is_fair");
     }
+
+    create("$protocol-long", FairGroups => 'true');
+    put("$protocol-long", ('long') x 10);
+    receive("$protocol-long", 4);
+    put("$protocol-long", ('short') x 10);
+    is(groups(receive("$protocol-long", 4)), 'short short short short', 'the least busy group goes first');
 }
 
 $server->finish;

@@ -82,13 +82,13 @@ scenario 'between probes, a sweep tries each group once per success' => sub {
     f('subscription_create', "q$queue", $id, uuid(1000), 'https://x.example/', 20, 1,
       1000, 'a', 'S');
     f('push_sync', 'w', 1000);
-    send_to($queue, 0, numbered('failing', 500));
-    is($sweep->(), 'failing failing', 'the plain stream and the group');
+    send_to($queue, 0, numbered('failing', 500), numbered('_', 10));
+    is($sweep->(), '_ failing', 'the plain stream and the group');
     send_to($queue, 0, numbered('healthy', 2));
     is($sweep->(), 'healthy', 'then only a new group');
 
     $r->call('HSET', key('s', $id), 'ls', now_s());
-    is($sweep->(), 'failing failing healthy', 'and all again after a success');
+    is($sweep->(), '_ failing healthy', 'and all again after a success');
 };
 
 scenario 'a delayed message is not behind a delayed backlog' => sub {

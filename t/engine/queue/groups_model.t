@@ -1,20 +1,22 @@
 #!/usr/bin/perl
 
 # Random histories of a fair queue against a model: the limit is never exceeded,
-# a slot is held only during a delivery, no group starves, retries get half of their
-# group's share, and a receive takes all that it may.  Some histories have a rate
-# limit, pauses or packed messages.  A job key has at most one unreceived message.
+# a slot is held only during a delivery, the least busy group goes first, none starves,
+# retries get half of their group's share, and a receive takes all that it may.  Some
+# histories have a rate limit, pauses or packed messages.  A job key has at most one
+# unreceived message.
 # Priorities are strict, and every finished job has its record.
 # MODEL_HISTORIES sets how many, with consecutive seeds.
 
 use strict;
 use warnings;
 
-use List::Util qw/max min sum0/;
+use List::Util qw/min sum0/;
 use Test::More;
 
 use NgxQueues::Check;
 use NgxQueues::Functions;
+use NgxQueues::GroupOrder;
 use NgxQueues::Groups qw/send_to send_keyed receive_from settle report_failure group_of
                          unpacked priority_of records_of/;
 use NgxQueues::Seed;
@@ -31,17 +33,13 @@ my $PARKED_PER_RECEIVE = 50;
 # Time passes in steps of 300 seconds.  With any jitter, this delay ends between two.
 my $POLICY_DELAY = 200;
 
-# Receives after which a group must have had a turn.  There are five groups, and one
-# that joins can tie with the last.
-my $PATIENCE = 6;
-
 # A fair coin shows one side so often in a row once in 10^9 times.
 my $LONGEST_STREAK = 30;
 
 # %messages has those of the queue by body: sent, due, and once received, id, token,
-# count, runs (until when), ends (when it is visible again) and uncounted (its attempt
-# is not yet among the failed ones).  Times are in seconds.
-my ($queue, $dead_letters, $limit, $now, $serial, %messages, @dead, %passed_over);
+# count, runs (until when), has_slot (while it runs), ends (when it is visible again) and
+# uncounted (its attempt is not yet among the failed ones).  Times are in seconds.
+my ($queue, $dead_letters, $limit, $now, $serial, %messages, @dead, $order);
 my ($retention, $delay_of_policy, $failed_attempts, %streaks, @log);
 
 # A rate limit adds $RATE tokens per step, up to $BURST.  $tokens is undefined without it.
@@ -65,7 +63,8 @@ sub running { return grep { $_->{runs} > $now } received() }
 sub waiting_retries { return grep { $_->{runs} <= $now && $_->{ends} > $now } received() }
 sub outlives { return $_[0]{sent} + $retention > $now + $_[1] }
 sub add_tokens { return defined $tokens && ($tokens = min($BURST, $tokens + $_[0])) }
-sub is_limited { return $limit && $_[0] !~ /\A_/ && !priority_of($_[0]) }
+sub is_limited { return $limit && NgxQueues::GroupOrder::is_tenant(@_) }
+sub takes_slot { return $_[0]{id} =~ /\Az/ && NgxQueues::GroupOrder::is_tenant($_[0]{body}) }
 sub kind_of { return defined $_[0]{ends} ? 'retry' : 'first' }
 
 # A handle stays valid until the next delivery.
@@ -77,7 +76,7 @@ sub some_held {
 sub held_by {
     my ($group) = @_;
 
-    return scalar grep { group_of($_->{body}) eq $group } running();
+    return scalar grep { $_->{has_slot} && group_of($_->{body}) eq $group } running();
 }
 
 # The visible messages by turn and kind.  Messages that went to the plain stream share
@@ -138,22 +137,6 @@ sub check_records {
                    grep { $records{$_}{at} + $finished_retention > $now } keys %records;
 
     die "the records are $stored instead of $expected\n" if $stored ne $expected;
-
-    return;
-}
-
-sub check_priorities {
-    my ($deliverable, @got) = @_;
-
-    my %left = %{$deliverable};
-
-    for my $message (@got) {
-        my $highest = max(map { priority_of($_) } grep { $left{$_} } keys %left);
-
-        die "$message->{body} overtakes priority $highest\n" if priority_of($message->{body}) < $highest;
-        die "$message->{body} has skipped its level\n" if priority_of($message->{body}) > $highest;
-        $left{ $message->{turn} }--;
-    }
 
     return;
 }
@@ -238,20 +221,6 @@ sub catch_up {
     return scalar @exhausted;
 }
 
-sub check_turns {
-    my ($deliverable, @got) = @_;
-
-    my %served = map { $_->{turn} => 1 } @got;
-    my $had_turn = !@got || !priority_of($got[-1]{body});
-
-    %passed_over = map { $_ => $served{$_} ? 0 : ($passed_over{$_} // 0) + $had_turn }
-        keys %{$deliverable};
-
-    die "group $_ starves\n" for grep { $passed_over{$_} > $PATIENCE } keys %passed_over;
-
-    return;
-}
-
 # A group that had enough of both kinds divides each turn evenly.  An odd message goes
 # to either kind at random, and further rounds follow only groups that ran out.
 
@@ -287,6 +256,7 @@ sub receive {
 
     my $visible = visible();
     my $deliverable = deliverable($visible);
+    my %running = map { $_ => held_by($_) } keys %{$deliverable};
     my $allowed = $is_paused ? 0 : $tokens // $wanted;
     my $expected = min($wanted, $allowed, sum0(values %{$deliverable}));
     my $are_all_parked = retries() <= $PARKED_PER_RECEIVE;
@@ -306,9 +276,19 @@ sub receive {
     }
 
     add_tokens(-@got);
-    check_turns($deliverable, @messages{ map { $_->{body} } @got }) if $allowed;
-    check_priorities($deliverable, @messages{ map { $_->{body} } @got }) if $are_all_parked;
-    check_shares($visible, @messages{ map { $_->{body} } @got }) if $are_all_parked;
+    $_->{has_slot} = takes_slot($_) for @got;
+
+    my @delivered = map { +{ %{ $messages{ $_->{body} } }, has_slot => $_->{has_slot} } } @got;
+
+    $order->check_turns($deliverable, \%running, @delivered) if $allowed;
+
+    if ($are_all_parked) {
+        $order->check_priorities($deliverable, @delivered);
+        $order->check_running($deliverable, \%running, @delivered);
+        check_shares($visible, @delivered);
+    } else {
+        $order->disturb(@groups);
+    }
 
     for my $got (@got) {
         my $message = $messages{ $got->{body} };
@@ -343,7 +323,12 @@ sub check_slots {
 
     die "$_->{body} waits and holds a slot\n" for grep { $slots{ $_->{id} } } waiting_retries();
     die "$_->{body} runs without a slot\n"
-        for grep { is_limited($_->{body}) && !$slots{ $_->{id} } } running();
+        for grep { $_->{has_slot} && !$slots{ $_->{id} } } running();
+
+    my %scores = @{ $r->call('ZRANGE', key('o', $queue, generation()), 0, -1, 'WITHSCORES') };
+
+    die "group $_ has a score for more jobs than it runs\n"
+        for grep { $scores{$_} - 1000 * ($slots{$_} // 0) > (hot($queue, 'tn') // 0) } keys %scores;
 
     return;
 }
@@ -377,6 +362,17 @@ sub pass_time {
     tend() if $delay_of_policy;
 
     return;
+}
+
+sub lose {
+    my ($letter) = @_;
+
+    $r->call('DEL', key($letter, $queue, generation()));
+    $r->call('HDEL', key('h', $queue), 'gr');
+    $r->call('ZADD', "$root:t", 0, $queue);
+    $order->disturb($letter eq 'g' ? @groups : ());
+
+    return tend();
 }
 
 my %steps = (
@@ -421,6 +417,7 @@ my %steps = (
         push @log, "  @{[ map { $_->{body} } @held ]} for $visibility";
         die "a visibility change fails\n" if settle($queue, $visibility, @held) =~ /0/;
         plan_retry($_, $now + $visibility, 0) for @held;
+        $_->{has_slot} = takes_slot($_) for @held;
     },
     fail => sub {
         my $wait = pick(0, 0, 450);
@@ -468,23 +465,34 @@ my %steps = (
         $limit = pick(1, 2, 5);
         f('queue_update', "q$queue", gl => $limit);
     },
-    lose_turns => sub {
-        $r->call('DEL', key('o', $queue, generation()));
-        $r->call('HDEL', key('h', $queue), 'gr');
-        $r->call('ZADD', "$root:t", 0, $queue);
-        %passed_over = ();
-        tend();
+    lose_turns => sub { lose('o') },
+
+    # 0.11.0 also stored running jobs without slots, and grouped ones in the plain stream.
+    lose_slots => sub {
+        $_->{has_slot} = 0 for received();
+        lose('g');
+    },
+    send_unfair => sub {
+        return if $limit || priority_of($groups[-1]);
+
+        my @bodies = map { pick(@groups) . ++$serial } 1 .. 3;
+
+        f('queue_update', "q$queue", fg => 0);
+        @sent_as{@bodies} = send_to($queue, 0, @bodies);
+        store(0, @bodies);
+        f('queue_update', "q$queue", fg => 1);
     },
     purge => sub {
         f('queue_purge', "q$queue");
-        ($failed_attempts, %messages, %passed_over, %records) = (0);
+        ($failed_attempts, $order, %messages, %records) = (0, NgxQueues::GroupOrder->new);
         advance(0.002);         # new ids start after the last one's millisecond
     },
 );
 
 my %weights = (send => 20, receive => 45, ack => 8, visibility => 6, fail => 8, postpone => 2,
                undo => 2, run_now => 2, pass => 5, redrive => 3, limit => 2,
-               lose_turns => 1, pause => 3, send_keyed => 12, cancel => 2, purge => 0.3);
+               lose_turns => 1, lose_slots => 0.5, send_unfair => 1, pause => 3,
+               send_keyed => 12, cancel => 2, purge => 0.3);
 my @weighted = map { ($_) x ($weights{$_} * 10) } sort keys %weights;
 
 sub check_store {
@@ -525,7 +533,7 @@ sub history {
     $clock->set(0);
     $r->call('FLUSHALL');
     ($now, $serial, $failed_attempts, $limit) = (0, 0, 0, pick(0, 0, 1, 2, 5));
-    (%messages, @dead, %passed_over, %streaks, %latest, %records, @log) = ();
+    ($order, %messages, @dead, %streaks, %latest, %records, @log) = (NgxQueues::GroupOrder->new);
     @groups = @{ pick(\@TENANTS, \@TENANTS, [@TENANTS, @LEVELS], [qw/_ _/, @LEVELS]) };
     $finished_retention = pick(0, 1000, 100_000);
     $delay_of_policy = pick(0, $POLICY_DELAY);

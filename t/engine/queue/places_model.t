@@ -49,17 +49,14 @@ sub send_jobs {
     my @new = map { +{ body => pick(qw/_ _ a a a b 5p/) . ++$serial, key => pick($_, $_, $_, ''),
                        sent => $now, due => $now + 1000 * $delay } }
               (shuffle @KEYS)[ 0 .. pick(0, 1, 3, 14) ];
-    my @ids = send_keyed($queue, $delay, map { [$_->{body}, $_->{key} && "r$_->{key}"] } @new);
 
+    send_keyed($queue, $delay, map { [$_->{body}, $_->{key} && "r$_->{key}"] } @new);
     push @log, "send at $now, delay $delay: @{[ map { qq($_->{body}/$_->{key}) } @new ]}";
 
     for my $job (@new) {
         my $replaced = $job->{key} && remove_job(key => $job->{key});
 
         $job->{place} = $replaced && ($replaced->{place} || $replaced->{time} && $replaced->{sent});
-
-        # While a queue keeps up, its jobs skip their groups.
-        $job->{turn} = shift(@ids) =~ /\Az/ ? group_of($job->{body}) : '_';
         push @jobs, $job;
     }
 
@@ -79,7 +76,7 @@ sub must_precede {
     my ($job, $other) = @_;
 
     return priority_of($job->{body}) > priority_of($other->{body})
-           || $job->{turn} eq $other->{turn} && $job->{time} < $other->{time};
+           || group_of($job->{body}) eq group_of($other->{body}) && $job->{time} < $other->{time};
 }
 
 sub run_jobs {
