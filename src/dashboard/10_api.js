@@ -23,6 +23,10 @@ let session = null                        // { key, organization, project }
 const currentProject = () => `${session.organization}/${session.project}`
 
 class Refused extends Error {
+  /** @type {string | undefined} */
+  field
+  isUncertain = false                     // the request may have changed something
+
   constructor(status, code, message, more = {}) {
     super(message)
     Object.assign(this, { status, code, ...more })
@@ -61,7 +65,8 @@ async function call(method, path, body, { as = session, headers = {}, api = QUEU
 
   const root = api.root(as)
   setScope(api, await identify(api, root))
-  const { response, answer } = await exchange(root + path, { method, headers: given, body: text })
+  const marked = (error) => Object.assign(error, { isUncertain: method !== "GET" && (error.status === 0 || error.status >= 500) })
+  const { response, answer } = await exchange(root + path, { method, headers: given, body: text }).catch((error) => { throw marked(error) })
 
   let parsed = null
   try {
@@ -73,11 +78,11 @@ async function call(method, path, body, { as = session, headers = {}, api = QUEU
   const told = refusal(response.status, parsed ?? {}, needs)
   if (response.ok || !told) {             // of somebody before the server, who may be busy as well
     identified.delete(root)               // a reload may have given the path to an application
-    throw foreignResponse(api, response)
+    throw marked(foreignResponse(api, response))
   }
   const error = new Refused(response.status, told.code, told.message, { field: told.field, retryAfter: retryAfterOf(response) })
   if (error.status === 401 && as === session) leave("Your API key or token is no longer valid. Log in again.")
-  throw error
+  throw marked(error)
 }
 
 const CODES = { 403: "permission_denied", 429: "rate_limited", 503: "unavailable" }
@@ -119,17 +124,32 @@ function inWords(error) {
   }
 }
 
-// A repeated create is answered as the first one was, as long as it is the same.
+// One dialog's idempotency keys: the same body always gets the same key.
 
-function onceOnly() {
-  let last, key
+function idempotencyKeys() {
+  const keys = new Map()
   return (body) => {
     const text = JSON.stringify(body)
-    if (text !== last) {
-      last = text
-      key = Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, "0")).join("")
+    if (!keys.has(text)) keys.set(text, Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, "0")).join(""))
+    return keys.get(text)
+  }
+}
+
+function idempotentPost(path) {
+  const keyOf = idempotencyKeys()
+  return (body) => post(path, body, { headers: { "Idempotency-Key": keyOf(body) } })
+}
+
+// Waits out a rate limit or a short outage.
+
+async function withPatience(act, stopped) {
+  for (let tries = 0; ; tries++) {
+    try {
+      return await act()
+    } catch (error) {
+      if (!error.passing || error.status === 0 || tries === 5 || stopped()) throw error
+      await new Promise((done) => { setTimeout(done, 1000 * Math.max(error.retryAfter || 1, tries)) })
     }
-    return { headers: { "Idempotency-Key": key } }
   }
 }
 

@@ -1,55 +1,124 @@
 
-// Dialogs and the fields in them. An error of the API stands at the field that it
-// names, or above the buttons.
+// Dialogs. Each sends one request at a time, and stays open until it knows the outcome.
 
-// submit(values) throws what it is refused with, or returns what the dialog is
-// closed with; it may return false to leave it open.
+/**
+ * @typedef {object} Question
+ * @property {string} title
+ * @property {unknown} inside
+ * @property {string} [action] the label of the button that submits
+ * @property {string} [kind] that button's class
+ * @property {(isStopped: () => boolean) => unknown} [submit] throws an error to show, or returns false to leave the dialog open
+ * @property {string} [cancel] the label of the other button
+ * @property {boolean} [ready]
+ * @property {boolean} [isPinned] only its own button closes it
+ * @property {boolean} [isStoppable] submit() sends many requests, and checks isStopped() between them
+ * @property {boolean} [isIdempotent] a repeat after a lost response does no harm
+ * @property {string} [ifLost] shown after a lost response
+ */
 
-function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel", ready = true, escape = true }) {
+const topDialog = () => [...document.querySelectorAll("dialog")].findLast((dialog) => dialog.open)
+
+/** @param {Element} [dialog] */
+const isLocked = (dialog) => Boolean(dialog?.hasAttribute("data-locked"))
+
+function closeDialogs() {
+  for (const dialog of document.querySelectorAll("dialog")) if (!isLocked(dialog)) dialog.close()
+}
+
+// Chrome lets a second Escape through, even if the cancel event is prevented.
+document.addEventListener("keydown", (event) => { if (event.key === "Escape" && isLocked(topDialog())) event.preventDefault() })
+
+// A double click presses a button once. Its second click could also hit what the first one has put in that place.
+
+let hasPressedButton = false
+
+document.addEventListener("click", (event) => {
+  const pressed = /** @type {Element} */ (event.target).closest("button")
+  if (event.detail <= 1) {
+    hasPressedButton = pressed !== null && !pressed.closest(".pages")
+  } else if (hasPressedButton) {
+    event.preventDefault()
+    event.stopPropagation()
+  }
+}, true)
+
+/** @param {Question} question */
+function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel", ready = true, isPinned = false, isStoppable = false, isIdempotent = false,
+                 ifLost = `The request may have succeeded. ${isIdempotent ? "It is safe to repeat." : "Check that before you repeat it."}` }) {
   const id = newId("dialog")
-  const problem = h("div", { "aria-live": "assertive" })
+  const problem = h("div", { class: "stack", "aria-live": "assertive" })
   const go = action && h("button", { type: "submit", class: kind, disabled: !ready }, action)
-  const back = h("button", { type: "button", onclick: () => dialog.close() }, cancel)
+  const back = button(cancel, () => (isRunning ? stop() : close()), "")
   const form = h("form", { novalidate: true, onsubmit },
     h("header", {}, h("h2", { id }, title)),
     h("div", { class: "inside stack" }, otherProjectNote(), inside, problem),
     h("footer", {}, back, go))
-  const dialog = h("dialog", { "aria-labelledby": id }, form)
+  const dialog = h("dialog", { "aria-labelledby": id, "data-locked": isPinned }, form)
   const opener = document.activeElement
+  const page = pages
+  let isRunning = false
+  let isStopped = false
+  let wasLost = false
 
-  async function onsubmit(event) {
-    event.preventDefault()
-    if (go.disabled) return
-    go.disabled = true
-    problem.replaceChildren()
-    for (const f of dialog.querySelectorAll(".field")) f.field.wrong("")
-    try {
-      if (await submit() !== false) dialog.close()
-    } catch (error) {
-      showWrong(error)
-    }
-    go.disabled = false
+  function stop() { isStopped = true }
+
+  function close() {
+    dialog.removeAttribute("data-locked")
+    dialog.close()
   }
 
-  function showWrong(error) {
-    const fields = [...dialog.querySelectorAll(".field")].map((f) => f.field)
-    const named = error.field?.replace(/^messages\[0\]\.?/, "").replace(/\[\d+\]$/, "")
-    const field = named && (fields.find((f) => f.name === named)
-                            ?? fields.find((f) => f.name === named.split(/[.[]/)[0]))
-    if (field && !field.hidden()) {
-      field.wrong(error.message)
-      field.focus()
+  /** @param {boolean} running */
+  function setRunning(running) {
+    isRunning = go.disabled = running
+    isStopped = false
+    dialog.toggleAttribute("data-locked", running)
+    back.disabled = running && !isStoppable
+    back.textContent = running && isStoppable ? "Stop" : cancel
+    if (running && isStoppable) back.focus()
+  }
+
+  /** @param {Event} event */
+  async function onsubmit(event) {
+    event.preventDefault()
+    if (!go || go.disabled || isRunning) return
+    setRunning(true)
+    problem.replaceChildren()
+    for (const shown of fieldsIn(dialog)) shown.wrong("")
+    try {
+      if (await submit?.(() => isStopped) !== false) return close()
+      cancel = "Close"
+      setRunning(false)
+      back.focus()
+    } catch (error) {
+      fail(/** @type {Refused} */ (error))
+    }
+  }
+
+  /** @param {Refused} error */
+  function fail(error) {
+    if (!session || (error.code === "cancelled" && page !== pages)) return close()
+    if (error.isUncertain) {
+      wasLost = true
+      cancel = "Close"
+      if (!isIdempotent) go.textContent = "Repeat anyway"
+    }
+    setRunning(false)
+
+    const fields = fieldsIn(dialog)
+    const named = fieldNamed(fields.filter((shown) => !shown.hidden()), error.field)
+    if (!named) problem.append(note(withLabels(inWords(error), fields, error.field)))
+    if (wasLost) problem.append(note(error.isUncertain ? ifLost : "The earlier request may have succeeded.", "warn"))
+    if (named) {
+      named.wrong(withLabels(error.message, fields, error.field))
+      named.focus()
     } else {
-      problem.replaceChildren(note(inWords(error)))
+      (error.isUncertain ? back : go).focus()
       problem.scrollIntoView({ block: "nearest" })
     }
   }
 
-  dialog.addEventListener("cancel", (event) => { if (!escape) event.preventDefault() })
-  dialog.addEventListener("keydown", (event) => {           // Chrome lets a second Escape through
-    if (!escape && event.key === "Escape") event.preventDefault()
-  })
   dialog.addEventListener("close", () => {
+    if (isLocked(dialog)) return dialog.showModal()       // a page cannot prevent a phone's back gesture
     document.body.append(at("says"))
     dialog.remove()
     if (opener?.isConnected) opener.focus()
@@ -58,163 +127,39 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
   document.body.append(dialog)
   dialog.showModal()
   form.querySelector("input, select, textarea")?.focus()    // Chrome would focus a form that scrolls instead
-  return { dialog, go, back, problem }
+  return { dialog, go, back }
+}
+
+/**
+ * Opens a dialog that needs a response first, unless the user has left the page or opened another one by then.
+ * @template T
+ * @param {() => Promise<T>} read
+ * @param {(result: T) => void} open
+ */
+async function openAfter(read, open) {
+  const page = pages
+  try {
+    const result = await read()
+    if (session && page === pages && !topDialog()) open(result)
+  } catch (error) {
+    if (session) say(inWords(error))
+  }
 }
 
 // one that only asks whether; the careful button has the focus
 
 function confirmIn(options) {
   const asked = askIn({ kind: "first danger", ...options })
-  if (!options.focus) asked.back.focus()
+  asked.back.focus()
   return asked
-}
-
-/** @type {Record<string, number>} */
-const DELAY_UNITS = { d: 86400, h: 3600, m: 60, s: 1 }
-
-/**
- * @param {string} text a whole number; seconds can also be written as in "14d"
- * @param {string} [unit]
- * @returns {number | undefined}
- */
-function parseAmount(text, unit) {
-  const parts = /^(\d{1,15})$/.exec(text) ?? (unit === "seconds" && /^(\d{1,9}) ?([smhd])$/.exec(text))
-  return parts ? Number(parts[1]) * DELAY_UNITS[parts[2] ?? "s"] : undefined
-}
-
-// { node, name, input, … } of a label, an input, a hint and the place of its error
-
-/**
- * @param {string} name
- * @param {string} label
- * @param {Record<string, any>} [settings]
- */
-function field(name, label, { hint, type = "text", value = "", unit, wide, options, list, ...rest } = {}) {
-  const id = newId("field")
-  const wrong = h("p", { class: "error", id: `${id}-error`, hidden: true })
-  const told = hint && h("p", { class: "hint", id: `${id}-hint` }, hint)
-  const about = [told && `${id}-hint`, `${id}-error`].filter(Boolean).join(" ")
-  const given = { id, "aria-describedby": about, ...rest }
-  const names = list && h("datalist", { id: `${id}-list` }, list.map((n) => h("option", { value: n })))
-  let input
-  if (type === "textarea") input = h("textarea", { ...given, value, spellcheck: "false" })
-  else if (options) input = h("select", given, options.map(([v, text]) => h("option", { value: v }, text)))
-  else if (type === "checkbox") input = h("input", { ...given, type, checked: value === true })
-  else input = h("input", { type: type === "number" ? "text" : type, inputmode: type === "number" && unit !== "seconds" ? "numeric" : null,
-                            autocomplete: "off", spellcheck: "false", list: list && `${id}-list`, ...given, value })
-  if (options) input.value = value
-
-  const echo = unit && h("span", { "aria-hidden": "true" })
-  const words = () => {
-    const n = parseAmount(input.value.trim(), unit)
-    echo.textContent = n === undefined ? "" : unit === "bytes" ? bytes(n) : unit === "seconds" ? duration(n) : ""
-  }
-  if (unit) {
-    input.addEventListener("input", words)
-    words()
-  }
-
-  const box = type === "checkbox"
-    ? h("label", { for: id }, input, label)
-    : [h("label", { for: id }, unit ? `${label} (${unit})` : label), unit ? h("div", { class: "unit" }, input, echo) : input]
-  const node = h("div", { class: `field${type === "checkbox" ? " check" : ""}${wide ? " wide" : ""}` },
-    box, names, told, wrong)
-
-  node.field = {
-    name,
-    hidden: () => node.closest("[hidden]") !== null,
-    focus: () => input.focus(),
-    wrong(text) {
-      wrong.textContent = text
-      wrong.hidden = text === ""
-      if (text) input.setAttribute("aria-invalid", "true")
-      else input.removeAttribute("aria-invalid")
-    },
-  }
-
-  return {
-    node, input,
-    get text() { return input.value.trim() },
-
-    // undefined where nothing is written; what is no number is told here
-    get number() {
-      const text = input.value.trim()
-      if (text === "") return undefined
-      const amount = parseAmount(text, unit)
-      if (amount !== undefined) return amount
-      throw new Refused(400, "invalid_argument", unit === "seconds" ? "Enter whole seconds, or a duration such as 5m, 2h or 14d." : "Enter a whole number.", { field: name })
-    },
-  }
-}
-
-// Names and values, a row each: attributes, labels. pairs() is what was written, or
-// undefined where nothing was.
-
-function pairsField(name, one, hint, given = {}) {
-  const rows = h("div", {})
-  const wrong = h("p", { class: "error", hidden: true })
-  const add = button(`Add ${one.toLowerCase()}`, () => addRow("", "").focus(), "plain")
-  const node = h("fieldset", { class: "field" }, h("legend", {}, `${one}s`), rows,
-    h("p", { class: "hint" }, hint), wrong, add)
-
-  function addRow(...texts) {
-    const [key, value] = ["name", "value"].map((what, i) => h("input", {
-      "aria-label": `${one} ${what}`, placeholder: what, autocomplete: "off", spellcheck: "false", value: texts[i],
-    }))
-    const row = h("div", { class: "pair" }, key, value, button("Remove", () => {
-      row.remove()
-      add.focus()
-    }, "plain"))
-    rows.append(row)
-    return key
-  }
-
-  node.field = {
-    name, hidden: () => node.hidden, focus: () => (rows.querySelector("input") ?? add).focus(),
-    wrong(words) {
-      wrong.textContent = words
-      wrong.hidden = words === ""
-    },
-  }
-  for (const pair of Object.entries(given)) addRow(...pair)
-
-  return {
-    node,
-    pairs() {
-      const all = [...rows.children].map((row) => [...row.querySelectorAll("input")].map((input) => input.value)).filter(([key, value]) => key || value)
-      if (new Set(all.map(([key]) => key)).size < all.length) {
-        throw new Refused(400, "invalid_argument", `${one} names must be unique.`, { field: name })
-      }
-      return all.length ? Object.fromEntries(all) : undefined
-    },
-  }
 }
 
 // "Delete orders?": the button works once the name is written
 
-function confirmByName({ title, name, warning, caution, action, submit }) {
+function confirmByName({ name, warning, caution = "", ...options }) {
   const typed = field("typed", `Type ${name} to confirm`)
   typed.input.addEventListener("input", () => { asked.go.disabled = typed.input.value !== name })
-  const asked = confirmIn({ title, inside: [h("p", {}, warning), caution && note(caution, "warn"), typed.node], action, submit, ready: false, focus: true })
+  const asked = confirmIn({ ...options, inside: [h("p", {}, warning), Boolean(caution) && note(caution, "warn"), typed.node], ready: false })
   typed.input.focus()
   return asked
-}
-
-// shown once
-
-function showSecret({ signingSecret, standardWebhooksSecret }) {
-  const secretField = (name, label, value, hint) => field(name, label, {
-    value, hint, readonly: true, class: "secret", onfocus: (event) => event.target.select(),
-  })
-  const shown = secretField("secret", "Signing secret", signingSecret, "Your endpoint uses this secret to verify webhook signatures.")
-  const padded = secretField("standardWebhooksSecret", "Standard Webhooks secret", standardWebhooksSecret,
-                             "The same secret in the form that Standard Webhooks libraries require.")
-  askIn({
-    title: "Save this secret now",
-    inside: [note("The secret is shown only once. If you lose it, rotate it.", "warn"), shown.node,
-             h("div", { class: "row" }, button("Copy secret", () => copy(signingSecret, "Secret"))), padded.node,
-             h("div", { class: "row" }, button("Copy Standard Webhooks secret", () => copy(standardWebhooksSecret, "Secret")))],
-    cancel: "I have saved it", escape: false,
-  })
-  shown.input.focus()
 }

@@ -83,7 +83,7 @@ function leave(message) {
   scopes.clear()
   identified.clear()
   resting = wait = 0
-  for (const dialog of document.querySelectorAll("dialog")) dialog.close()
+  closeDialogs()
   bar()
   loginPage(message)
 }

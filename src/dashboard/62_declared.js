@@ -3,7 +3,7 @@
 
 /**
  * @typedef {{ settings: string[], subscription: boolean, subscriptionSettings?: string[] }} Declared
- * @typedef {HTMLElement & { field: { name: string, hidden: () => boolean } }} FieldNode
+ * @typedef {HTMLElement & { field: Field }} FieldNode
  */
 
 const UNDONE = "nginx.conf sets this, so the next reload undoes a change."

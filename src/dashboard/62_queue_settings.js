@@ -5,17 +5,17 @@
 
 const SETTINGS = [
   ["visibilityTimeoutSeconds", "Visibility timeout", "seconds", "30", "How long a received message stays hidden: 0 to 43,200."],
-  ["receiveWaitSeconds", "Receive wait time", "seconds", "0", "How long a long poll waits for a message: 0 to 20."],
-  ["retentionSeconds", "Retention", "seconds", "34560000", "How long a message is kept, such as 14d. In seconds: 60 to 34,560,000."],
-  ["delaySeconds", "Delay", "seconds", "0", "How long a new message is hidden: 0 to 900."],
-  ["maxMessageBytes", "Max message size", "bytes", "262144", "1,024 to 1,048,576."],
-  ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000."],
-  ["deduplicationWindowSeconds", "Deduplication window", "seconds", "0", "How long a repeated deduplication ID is dropped; 0 turns it off: 0 to 86,400."],
-  ["finishedRetentionSeconds", "Keep finished jobs", "seconds", "0", "How long a finished job's state and result are kept; 0 deletes them and keeps none: 0 to 2,592,000."],
+  ["receiveWaitSeconds", "Receive wait time", "seconds", "0", "How long a long poll waits for a message: 0 to 20.", { off: 0 }],
+  ["retentionSeconds", "Retention", "seconds", "34560000", "How long a message is kept, such as 14d (default: 400d). In seconds: 60 to 34,560,000."],
+  ["delaySeconds", "Delay", "seconds", "0", "How long a new message is hidden: 0 to 900.", { off: 0 }],
+  ["maxMessageBytes", "Max message size", "bytes", "262144", "The largest body, before any compression: 1,024 to 1,048,576."],
+  ["maxBacklog", "Max backlog", "messages", "0", "Sends are rejected at this many stored messages; 0 means no limit: 0 to 1,000,000,000.", { off: 0 }],
+  ["deduplicationWindowSeconds", "Deduplication window", "seconds", "0", "How long a repeated deduplication ID is dropped; 0 turns it off: 0 to 86,400.", { off: 0 }],
+  ["finishedRetentionSeconds", "Keep finished jobs", "seconds", "0", "How long a finished job's state and result are kept; 0 deletes them and keeps none: 0 to 2,592,000.", { off: 0 }],
   ["finishedBodies", "Keep bodies of finished jobs", "switch", false, "An acknowledged job keeps a body of up to 16 KiB, including any personal data, so that a search can find it."],
   ["contentBasedDeduplication", "Content-based deduplication", "switch", false, "Messages without a deduplication ID are deduplicated by body, within the window (FIFO: 5 minutes)."],
-  ["fairGroups", "Fair groups", "switch", false, "Message groups take turns, so one group's backlog does not delay the others."],
-  ["maxInFlightPerGroup", "Max in flight per group", "messages", "0", "Waiting retries do not count; 0 means no limit: 0 to 10,000.", { wide: true }],
+  ["fairGroups", "Fair groups", "switch", false, "The group with the fewest running jobs goes first, so one group's backlog does not delay the others."],
+  ["maxInFlightPerGroup", "Max in flight per group", "messages", "0", "Waiting retries do not count; 0 means no limit: 0 to 10,000.", { wide: true, off: 0 }],
   ["priorities", "Priorities", "switch", false, "A message can have a priority from 0 to 9. The highest is received first."],
 ]
 
@@ -30,11 +30,12 @@ const onExpiryOf = (queue) => (queue?.redrivePolicy && !queue.deadLettersOnExpir
 
 // the fields of a form; queue is null for a new one
 
-async function queueFields(queue, deadLetterName = "", isPushed = false) {
-  let names = []
-  try {
-    names = (await someQueues()).found.filter((q) => q.queueId !== queue?.queueId).map((q) => q.name)
-  } catch { /* no suggestions, then */ }
+async function queueFields(queue, isPushed = false) {
+  const deadLetterId = queue?.redrivePolicy?.deadLetterQueueId
+  const [names, deadLetterName] = await Promise.all([
+    someQueues().then(({ found }) => found.filter((q) => q.queueId !== queue?.queueId).map((q) => q.name), () => []),
+    deadLetterId && get(queueAt(deadLetterId)).then((q) => q.name, () => deadLetterId),
+  ])
 
   const name = !queue && field("name", "Name", {
     wide: true, hint: "1 to 80 letters, digits, “_” or “-”. FIFO queue names may end in “.fifo”. Cannot be changed later.", maxlength: 80,
@@ -49,7 +50,7 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
       : { type: "number", unit, hint, value: String(value), ...options })]
   }))
   const { deduplicationWindowSeconds: windowField, contentBasedDeduplication: dedup, fairGroups: fair, maxInFlightPerGroup: groupLimit } = settings
-  const delays = delaysField(queue?.retryPolicy, "Leave empty for no delay.", true)
+  const delays = delaysField(queue?.retryPolicy, "If empty, a failure that a worker reports with a reason and no timeout waits 1, 2, 4 … seconds, at most the visibility timeout.", true)
   if (isPushed) delays.node.append(h("p", { class: "hint caution" }, IGNORED_DELAYS))
   const limit = rateFields(queue?.rateLimit, "messages", "Received messages per period, across all workers.", "Messages that may be received together")
   if (isPushed) limit.nodes[0].append(h("p", { class: "hint caution" }, IGNORED_RATE))
@@ -60,9 +61,10 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
     type: "number", value: String(queue?.redrivePolicy?.maxReceiveCount ?? 5), hint: "1 to 1,000.",
   })
   const onExpiry = field("redrivePolicy.onExpiry", "On expiry", {
-    wide: true, value: onExpiryOf(queue), hint: "What happens to a message when its retention ends. Needs a dead-letter queue.",
+    wide: true, value: onExpiryOf(queue), hint: "What happens to a message when its retention ends.",
     options: [["deadLetter", "Dead-letter"], ["delete", "Delete"]],
   })
+  revealWith(dead, receives, onExpiry)
 
   const fifo = () => (queue ? queue.kind : kind.input.value) === "fifo"
   const deduplicates = () => fifo() || parseAmount(windowField.text, "seconds") > 0
@@ -93,69 +95,62 @@ async function queueFields(queue, deadLetterName = "", isPushed = false) {
       values.finishedBodies ??= false
       if (!deduplicates()) values.contentBasedDeduplication = false
       if (!fifo() && !fair.input.checked) values.maxInFlightPerGroup = 0
-      if (delays.text !== (delaysText(queue?.retryPolicy) ?? "")) {
-        values.retryPolicy = delays.text ? { delaysSeconds: readDelays(delays.text) } : null
+      return {
+        ...values, retryPolicy: delays.text ? { delaysSeconds: readDelays(delays.text) } : null, rateLimit: limit.value(),
+        redrivePolicy: dead.text ? { deadLetterQueueId: dead.text, maxReceiveCount: receives.number, onExpiry: onExpiry.input.value } : null,
       }
-      if (JSON.stringify(limit.value()) !== JSON.stringify(queue?.rateLimit ?? null)) values.rateLimit = limit.value()
-      if (dead.text) values.redrivePolicy = { deadLetterQueueId: dead.text, maxReceiveCount: receives.number, onExpiry: onExpiry.input.value }
-      else if (queue) values.redrivePolicy = null
-      return values
     },
   }
 }
 
-async function createQueue() {
-  const fields = await queueFields(null)
-  const once = onceOnly()
-  askIn({
-    title: "Create a queue", action: "Create queue", inside: fields.nodes,
+function createQueue() {
+  const create = idempotentPost("/queues")
+  return openAfter(() => queueFields(null), (fields) => askIn({
+    title: "Create a queue", action: "Create queue", inside: fields.nodes, isIdempotent: true,
     async submit() {
-      const values = fields.values()
-      const queue = await post("/queues", values, once(values))
+      const queue = await create(Object.fromEntries(Object.entries(fields.values()).filter(([, value]) => value !== null)))
       say(`Queue ${queue.name} created.`)
       location.hash = `#/queues/${queue.queue}`
     },
+  }))
+}
+
+function editQueue({ queue: { queue, name, declared }, subscription }, done) {
+  return editIn({
+    title: `Settings for ${name}`, declared: declared?.settings,
+    read: () => get(queueAt(queue)),
+    form: (current) => queueFields(current, Boolean(subscription)),
+    async save({ changes, current }) {
+      if (changes.retentionSeconds < current.retentionSeconds) await confirmRetention(name, current, "retentionSeconds", changes.retentionSeconds)
+      if (changes.finishedRetentionSeconds < current.finishedRetentionSeconds) {
+        const older = changes.finishedRetentionSeconds ? ` older than ${duration(changes.finishedRetentionSeconds)}` : ""
+        await confirmShortening(name, "finishedRetentionSeconds", `All finished jobs${older} are deleted with their results.`)
+      }
+      await call("PATCH", queueAt(queue), changes)
+      done()
+      const ignored = subscription ? ["retryPolicy" in changes && IGNORED_DELAYS, changes.rateLimit && IGNORED_RATE] : []
+      return ["Settings saved.", ...ignored].filter(Boolean).join(" ")
+    },
   })
 }
 
-// what is not changed is not sent: others may have changed it meanwhile
+// The API's error does not name the queues.
 
-async function editQueue({ queue, deadLetterName, subscription }, done) {
-  const fields = await queueFields(queue, deadLetterName, Boolean(subscription))
-  const asked = askIn({
-    title: `Settings for ${queue.name}`, action: "Save", inside: fields.nodes,
-    async submit() {
-      const values = fields.values()
-      for (const [name, value] of Object.entries(values)) if (value === queue[name]) delete values[name]
-      const policy = values.redrivePolicy
-      if (policy === null && !queue.redrivePolicy) delete values.redrivePolicy
-      if (policy && policy.deadLetterQueueId === deadLetterName && policy.maxReceiveCount === queue.redrivePolicy?.maxReceiveCount
-        && policy.onExpiry === onExpiryOf(queue)) {
-        delete values.redrivePolicy
-      }
-      if (values.retentionSeconds < queue.retentionSeconds) {
-        await confirmRetention(queue.name, await get(queueAt(queue.queue)), "retentionSeconds", values.retentionSeconds)
-      }
-      if (values.finishedRetentionSeconds < queue.finishedRetentionSeconds) {
-        const older = values.finishedRetentionSeconds ? ` older than ${duration(values.finishedRetentionSeconds)}` : ""
-        await confirmShortening(queue.name, "finishedRetentionSeconds", `All finished jobs${older} are deleted with their results.`)
-      }
-      await call("PATCH", queueAt(queue.queue), values)
-      const ignored = subscription ? ["retryPolicy" in values && IGNORED_DELAYS, values.rateLimit && IGNORED_RATE] : []
-      say([`Settings saved.${undone()}`, ...ignored].filter(Boolean).join(" "))
-      done()
-    },
-  })
-  const undone = markDeclared(asked, queue.declared?.settings)
+async function explainInUse(queue, error) {
+  const { found } = await someQueues(SURVEY_PAGES).catch(() => ({ found: [] }))
+  const names = found.filter((q) => q.redrivePolicy?.deadLetterQueueId === queue.queueId).map((q) => q.name)
+  return new Refused(error.status, error.code,
+    `This is the dead-letter queue of ${names.join(", ") || "a queue that could not be listed"}. First change the “Dead-letter queue” in the settings there.`)
 }
 
 function deleteQueue(queue) {
+  const schedules = queue.schedules?.length ? `, its ${plural(queue.schedules.length, "schedule")}` : ""
   confirmByName({
-    title: `Delete ${queue.name}?`, name: queue.name, action: "Delete queue",
-    warning: "This also deletes the queue's messages and its subscription. This cannot be undone.",
+    title: `Delete ${queue.name}?`, name: queue.name, action: "Delete queue", isIdempotent: true,
+    warning: `This also deletes the queue's messages${schedules} and its subscription. This cannot be undone.`,
     caution: queue.declared && "nginx.conf declares this queue, so nginx creates it again, empty. To remove it for good, first remove its queues_queue directive and reload.",
     async submit() {
-      await call("DELETE", queueAt(queue.queue))
+      await call("DELETE", queueAt(queue.queue)).catch(async (error) => { throw error.code === "queue_in_use" ? await explainInUse(queue, error) : error })
       past.delete(queue.queueId)
       say(`Queue ${queue.name} deleted.${queue.declared ? " nginx creates it again, because nginx.conf declares it." : ""}`)
       location.hash = "#/"

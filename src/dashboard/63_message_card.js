@@ -13,6 +13,8 @@ class MessagesCard {
   reading = null
   /** @type {Match[]} as of the last draw() */
   matches = []
+  /** @type {string | null} the queue's figures at their first refresh after the rows were read */
+  figures = null
 
   /**
    * @param {QueuePage} page
@@ -29,6 +31,8 @@ class MessagesCard {
     this.limit = h("select", { "aria-label": "Number of messages", onchange: () => this.apply({}) },
       [10, 25, 100].map((size) => h("option", { value: size }, `${size} per page`)))
     this.summary = h("span", { class: "muted small number", "aria-live": "polite", tabindex: "-1" })
+    this.outdated = h("span", { class: "small", hidden: true }, badge("Outdated", "warn"), " The queue has changed since these rows were read. ",
+      button("Reload them", () => this.load(), "link"))
     this.progress = h("progress", { "aria-label": "Search progress" })
     this.toggle = button("Stop", () => (this.reading ? this.stop() : this.read(true)), "link")
     this.actions = actionButtons(({ label }) => `${label("all matches")}…`, (action) => this.actOnAll(action))
@@ -44,11 +48,16 @@ class MessagesCard {
     if (!filter.message && page.queue.kind !== "fifo") this.form.finder.append(button("Find by key", () => findByKey(page.queue), "plain"))
     this.node = card(filter.message ? "Message" : "Messages", { class: filter.message && "single", head: [head, button("Refresh", () => this.load(), "plain")] },
       !filter.message && this.form.node, this.reason,
-      h("div", { class: "row scan" }, this.summary, this.progress, this.toggle, h("span", { class: "row end" }, this.runRetries, this.actions.nodes)),
+      h("div", { class: "row scan" }, this.summary, this.outdated, this.progress, this.toggle, h("span", { class: "row end" }, this.runRetries, this.actions.nodes)),
       this.notice, this.list.node, this.pager)
   }
 
   get pageSize() { return Number(this.limit.value) }
+
+  get storedCount() {
+    const { scan: { state }, page: { queue: { counts } } } = this
+    return state === "all" ? counts.visible + counts.inFlight + counts.delayed : counts[state] ?? 0
+  }
 
   get filtered() { return Boolean(this.filter.search || this.filter.reason || this.filter.since || this.filter.until) }
 
@@ -60,6 +69,8 @@ class MessagesCard {
   load(toEnd = false) {
     this.scan = new MessageScan(this.page.queue.queue, this.filter)
     this.offset = 0
+    this.figures = null
+    this.outdated.hidden = true
     this.page.refreshCounts()
     return this.read(toEnd)
   }
@@ -100,12 +111,12 @@ class MessagesCard {
     const { filter } = this
     const isChanging = [...this.scan.found.values()].some((match) => isInFlight(match.state) || (match.reason && !match.isDeadLetter))
     if (isChanging || Date.now() - this.scan.startedAt > STALE_SCAN_MS) await this.load(true)
-    if (filter !== this.filter || !this.scan.done || !this.node.isConnected) return
+    if (filter !== this.filter || !this.scan.done || !this.node.isConnected || topDialog()) return
 
     const { queue } = this.page
-    const ids = [...this.scan.found.values()].filter(timeFilter(filter)).filter(hasReason(reason)).filter((match) => appliesTo(match, queue)).map((match) => match.id)
-    if (ids.length === 0) say("No messages match anymore.")
-    else confirm({ queue, ids, criteria: filterCriteria({ ...filter, state: this.scan.state, reason }), onRemoved: (gone) => this.removed(gone) })
+    const matches = [...this.scan.found.values()].filter(timeFilter(filter)).filter(hasReason(reason)).filter((match) => appliesTo(match, queue))
+    if (matches.length === 0) say("No messages match anymore.")
+    else confirm({ queue, matches, criteria: filterCriteria({ ...filter, state: this.scan.state, reason }), onRemoved: (gone) => this.removed(gone) })
   }
 
   /** @param {number} direction */
@@ -122,6 +133,7 @@ class MessagesCard {
       return
     }
     for (const id of ids) this.scan.scanned -= Number(this.scan.found.delete(id))
+    this.figures = null
     this.page.refreshCounts()
     this.read()
   }
@@ -186,6 +198,17 @@ class MessagesCard {
     this.drawCounts()
   }
 
+  // Rows are not replaced under the user's pointer, so they are marked instead.
+  countsChanged() {
+    const { scan: { state, scanned, done }, page: { queue: { counts, totals } } } = this
+    const stored = this.storedCount
+    const figures = [stored, totals?.acknowledged, totals?.deadLettered, totals?.expired, totals?.failedAttempts].join()
+    const isMiscounted = (state === "all" || state in counts) && !this.reading && (done ? stored !== scanned : stored < scanned)
+    this.figures ??= figures
+    this.outdated.hidden = Boolean(this.filter.message) || this.matches.length === 0 || (figures === this.figures && !isMiscounted)
+    this.drawCounts()
+  }
+
   // Draws the parts that follow the queue's counts.
   drawCounts() {
     this.form.showTabs(this.filter, this.page.queue)
@@ -197,9 +220,7 @@ class MessagesCard {
   /** @param {number} shown */
   drawProgress(shown) {
     const { scan: { done, scanned, unsearched, state }, matches: { length }, filtered, filter } = this
-    const { counts } = this.page.queue
-    const stored = state === "all" ? counts.visible + counts.inFlight + counts.delayed : counts[state] ?? 0
-    const total = done ? scanned : Math.max(stored, scanned)
+    const total = done ? scanned : Math.max(this.storedCount, scanned)
     // The API does not count finished jobs.
     const read = state === "finished" ? plural(scanned, "finished job") : `${count(scanned)} of ${plural(total, "message")}`
     const unfinished = !done && this.needsAll && !filter.message

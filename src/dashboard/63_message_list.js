@@ -23,11 +23,11 @@ class MessageList {
    */
   constructor(page, onRemoved) {
     this.page = page
-    this.choose = (/** @type {string[]} */ ids) => ({ queue: page.queue, ids, onRemoved })
+    this.choose = (/** @type {Match[]} */ matches) => ({ queue: page.queue, matches, onRemoved })
     this.all = h("input", { type: "checkbox", onchange: () => this.selectAll() })
     this.tally = h("span", { class: "muted small" })
     this.actions = actionButtons(({ label }) => label("selected"), ({ appliesTo, confirm }) =>
-      confirm(this.choose(this.selected().filter((match) => appliesTo(match, page.queue)).map((match) => match.id))))
+      confirm(this.choose(this.selected().filter((match) => appliesTo(match, page.queue)))))
     this.openAll = button("Open all", () => this.toggleAll(), "link small")
     this.items = h("ol", {})
     this.node = h("div", { hidden: true },
@@ -119,7 +119,7 @@ class MessageList {
     const { queue } = this.page
     if (message.finishedAt) return recordDetails(queue, message)
     const source = sourceOf(message)
-    const chosen = this.choose([message.messageId])
+    const chosen = this.choose([match])
     const scheduled = match.state === "delayed"
     const [text, tools] = message.bodyLost ? lostBody() : body(message.body)
     tools.append(h("span", { class: "row end" },

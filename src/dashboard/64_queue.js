@@ -35,7 +35,7 @@ async function queuePage(id) {
   page.again = () => messages.load()       // after something was done
   const changed = (now) => {
     page.queue = now
-    settings.replaceChildren(settingsCard(page, async () => see(await get(queueAt(queue.queue)), true)))
+    settings.replaceChildren(settingsCard(page, () => get(queueAt(queue.queue)).then((edited) => see(edited, true), page.refreshCounts)))
   }
 
   show(queue.name, fill(page.node, {}, [
@@ -63,7 +63,7 @@ async function queuePage(id) {
     move.hidden = now.counts.deadLetterSource > 0
     charts.update(remember(now))
     schedules.update(now.schedules)
-    messages.drawCounts()
+    messages.countsChanged()
     assess()
     health.investigate().then(assess)
   }
@@ -118,7 +118,7 @@ function moveTo(target) {
   target.scrollIntoView()
 }
 
-const memoryTile = (counts) => tile("Memory", bytes(counts.approximateBytes), "Approximate memory in Redis")
+const memoryTile = (counts) => tile("Memory", bytes(counts.approximateBytes), "Approximate memory in Redis, which by default compresses bodies of 2 KB or more")
 
 function tiles(queue) {
   const { counts } = queue
@@ -167,7 +167,7 @@ function settingsCard(page, done) {
         declaredMark(q.declared, id)]),
       q.fairGroups && ["Fair groups", q.maxInFlightPerGroup ? `on, at most ${count(q.maxInFlightPerGroup)} running per group` : "on, no limit per group",
         declaredMark(q.declared, "fairGroups")],
-      ["Retry delays", h("span", {}, delaysText(q.retryPolicy) ?? "set by the worker, if any"), declaredMark(q.declared, "retryPolicy"),
+      ["Retry delays", h("span", {}, delaysText(q.retryPolicy) ?? "set by the worker, or else 1, 2, 4 … s"), declaredMark(q.declared, "retryPolicy"),
         h("div", { class: "ignored muted small" }, "Push deliveries use the subscription's delays instead.")],
       q.rateLimit && ["Rate limit", rateText(q.rateLimit), declaredMark(q.declared, "rateLimit")],
       ["Dead letters", ...(q.redrivePolicy

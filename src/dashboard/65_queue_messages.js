@@ -8,14 +8,14 @@ function sendMessage(page) {
   const name = field("jobName", "Job name", { wide: true, hint: "Optional. Selects the handler in a Node.js or Python worker." })
   const attributes = pairsField("attributes", "Attribute", "Up to 10. Consumers receive them with the body.")
   const group = (fifo || queue.fairGroups) && field("groupId", "Group ID", {
-    hint: fifo ? "Messages in a group are received in order." : "Optional. Groups take turns.",
+    hint: fifo ? "Messages in a group are received in order." : "Optional. The group with the fewest running jobs goes first.",
   })
   const dedupWindow = fifo ? 300 : queue.deduplicationWindowSeconds
   const dedup = dedupWindow > 0 && field("deduplicationId", "Deduplication ID", {
     hint: queue.contentBasedDeduplication ? "Leave empty to deduplicate by body." : `Further messages with this ID are discarded for ${duration(dedupWindow)}.`,
   })
   const delay = !fifo && field("delaySeconds", "Delay", {
-    type: "number", unit: "seconds", hint: `Less than the retention. Default: the queue's delay (${duration(queue.delaySeconds)}).`,
+    type: "number", unit: "seconds", optional: true, hint: `Less than the retention. Default: the queue's delay (${duration(queue.delaySeconds)}).`,
   })
   const due = !fifo && field("deliverAt", "Deliver at", {
     type: "datetime-local", step: 1, hint: `Local time, instead of a delay. Within the retention (${duration(queue.retentionSeconds)}).`,
@@ -25,17 +25,20 @@ function sendMessage(page) {
     options: [["replace", "Replace the earlier message"], ["keep", "Keep it until it is received"], ["keepUnfinished", "Keep it until it has finished"]],
     value: "replace",
   })
-  const priority = queue.priorities && field("priority", "Priority", { type: "number", hint: "0 (default) to 9. The highest is received first." })
+  const priority = queue.priorities && field("priority", "Priority", { type: "number", optional: true, hint: "0 (default) to 9. The highest is received first." })
+  const send = idempotentPost(`${queueAt(queue.queue)}/messages`)
+  if (key) revealWith(key, ifExists)
 
   askIn({
-    title: `Send a message to ${queue.name}`, action: "Send",
+    title: `Send a message to ${queue.name}`, action: "Send", isIdempotent: true,
+    ifLost: `The message may have been stored. For ${duration(dedupWindow || 300)}, sending it again unchanged stores no second copy.`,
     inside: [text.node, h("div", { class: "fields" }, name.node, group && group.node, dedup && dedup.node, delay && delay.node, due && due.node,
       key && key.node, ifExists && ifExists.node, priority && priority.node), attributes.node],
     async submit() {
       const message = { body: text.input.value, attributes: attributes.pairs() }
       if (name.text) {
         if (message.attributes?.[NAME_ATTRIBUTE] !== undefined) {
-          throw new Refused(400, "invalid_argument", `The attribute ${NAME_ATTRIBUTE} also sets the name. Remove one of them.`, { field: "jobName" })
+          throw invalid("jobName", `The attribute ${NAME_ATTRIBUTE} also sets the name. Remove one of them.`)
         }
         message.attributes = { [NAME_ATTRIBUTE]: name.text, ...message.attributes }
       }
@@ -47,10 +50,10 @@ function sendMessage(page) {
         message.delaySeconds = delay.number
         message.deliverAt = timestampIn(due.input) || undefined
         if (!message.deliverAt && (due.text || due.input.validity.badInput)) {
-          throw new Refused(400, "invalid_argument", "Enter a complete date and time.", { field: "deliverAt" })
+          throw invalid("deliverAt", "Enter a complete date and time.")
         }
       }
-      const [stored] = (await post(`${queueAt(queue.queue)}/messages`, message)).messages
+      const [stored] = (await send(message)).messages
       const waits = message.delaySeconds > 0 || Date.parse(message.deliverAt) > Date.now()
       say(stored.duplicate ? `The message is a duplicate of ${stored.messageId} and was not stored again.`
         : `Message ${stored.messageId} stored.${stored.replaced ? " It replaces the key's earlier message." : ""}${waits ? " It is listed under Delayed until it is due." : ""}`)
@@ -73,17 +76,17 @@ async function findReceived(queueId, key, cancelled) {
     for (const { message } of scan.found.values()) if (message?.attributes?.[KEY_ATTRIBUTE] === key) return message
   }
   const others = scan.done ? "a running or retrying one" : `any of the first ${count(scan.scanned)} in flight. For the rest, use Search`
-  throw new Refused(400, "invalid_argument", `No unreceived message has this key. Neither does ${others}.`, { field: "key" })
+  throw invalid("key", `No unreceived message has this key. Neither does ${others}.`)
 }
 
 /** @param {Queue} queue */
 function findByKey(queue) {
   const key = field("key", "Job key", { hint: "Finds the key's unreceived job, or else one that is running or retrying." })
-  const { dialog } = askIn({
-    title: "Find a message by its job key", action: "Find", inside: [key.node],
-    async submit() {
+  askIn({
+    title: "Find a message by its job key", action: "Find", inside: [key.node], isStoppable: true,
+    async submit(isStopped) {
       const [message] = (await get(`${queueAt(queue.queue)}/messages?key=${encodeURIComponent(key.text)}`, { has: "messages" })).messages
-      const { messageId } = message ?? await findReceived(queue.queue, key.text, () => !dialog.open)
+      const { messageId } = message ?? await findReceived(queue.queue, key.text, isStopped)
       location.hash = messagesHref(queue.queue, { message: messageId })
     },
   })

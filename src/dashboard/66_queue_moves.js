@@ -1,5 +1,5 @@
 
-// Purge and redrive.
+// Purge, redrive and replay.
 
 function purge(page) {
   const { queue } = page
@@ -16,102 +16,105 @@ function purge(page) {
   })
 }
 
-// The server rejects a retention that is too short for a longer delay.
-const UNPROTECTED_DELAY_SECONDS = 900
-
 /**
- * A shorter retention applies to stored messages, so it can need the same confirmation as a purge.
- * If the user cancels, this throws an error for the field of the settings dialog, which stays open.
- * @param {string} name of the queue or subscription
- * @param {{ retentionSeconds: number, counts: Counts }} current
- * @param {string} fieldName
- * @param {number} seconds the new retention
+ * Whether a message has left the queue since it was listed. It keeps its id if it fails again and returns.
+ * @param {string} queueId
+ * @param {Match} match
  */
-async function confirmRetention(name, { retentionSeconds, counts: { nextExpiryInSeconds = retentionSeconds, delayed } }, fieldName, seconds) {
-  const age = retentionSeconds - nextExpiryInSeconds
-  if (age >= seconds) {
-    await confirmShortening(name, fieldName, `All messages older than ${duration(seconds)} expire immediately. The oldest is ${duration(age)} old.`)
-  } else if (delayed && seconds <= UNPROTECTED_DELAY_SECONDS) {
-    await confirmShortening(name, fieldName, "Delayed messages may expire before they are due.")
+async function hasLeft(queueId, { id, time }) {
+  try {
+    return messageTime(await withPatience(() => get(queueMessageAt(queueId, id), { has: "messageId" }), () => false)) !== time
+  } catch (error) {
+    if (error.code !== "message_not_found") throw error
+    return true
   }
 }
 
-/** @type {(name: string, fieldName: string, loss: string) => Promise<void>} */
-async function confirmShortening(name, fieldName, loss) {
-  let isConfirmed = false
-  const { dialog } = confirmByName({
-    title: `Shorten the retention of ${name}?`, name, action: "Shorten retention", warning: `${loss} This cannot be undone.`,
-    submit() { isConfirmed = true },
-  })
-  await new Promise((resolve) => { dialog.addEventListener("close", resolve) })
-  if (!isConfirmed) throw new Refused(400, "invalid_argument", "Nothing was saved. To keep the messages, enter a longer retention.", { field: fieldName })
+/**
+ * @param {string} queueId
+ * @param {string} state
+ * @param {number} limit new messages must not keep the scan going
+ * @param {(text: string) => void} report
+ * @param {() => boolean} isStopped
+ */
+async function listMatches(queueId, state, limit, report, isStopped) {
+  const scan = new MessageScan(queueId, { ...NO_FILTER, state })
+  while (!scan.done && scan.found.size < limit && !isStopped()) {
+    report(`Listing messages: ${count(scan.found.size)}.`)
+    await scan.readPage(SEARCH_PAGE, isStopped)
+  }
+  return isStopped() ? [] : [...scan.found.values()].slice(0, limit)
 }
 
-// A call moves up to 1,000. It ends when what was there at the beginning is moved:
-// what fails again comes back, and would be moved for ever.
+/**
+ * With movesAll, this lists the visible messages before it moves the first. Those that fail again return, and must not be moved twice.
+ * @param {Selection} selection
+ * @param {Question & { hint: string, needsDestination?: boolean, movesAll?: boolean }} options
+ */
+function confirmMove(selection, { hint, needsDestination, movesAll, ...options }) {
+  const { queue, kind } = selection.queue
+  const destination = field("destinationQueueId", "Destination", { hint })
+  /** @type {Set<string | undefined>} moving by id would overtake their messages in flight */
+  let busyGroups = new Set()
+
+  const bulk = new BulkRun("moved", async (matches) => {
+    const failed = []
+    const messageIds = []
+    for (const match of matches) {
+      if (bulk.uncertain.has(match.id) && await hasLeft(queue, match)) failed.push({ messageId: match.id, error: "message_not_found" })
+      else if (busyGroups.has(match.groupId)) failed.push({ messageId: match.id, error: "message_not_visible" })
+      else messageIds.push(match.id)
+    }
+    if (messageIds.length === 0) return failed
+    const body = { messageIds, destinationQueueId: destination.text || undefined }
+    return [...failed, ...(await post(`${queueAt(queue)}/redrive`, body, { has: "failed" })).failed]
+  })
+
+  confirmBulk(selection, bulk, {
+    ...options, kind: "first", inside: [options.inside, destination.node],
+    async prepare(report, isStopped) {
+      if (needsDestination && !destination.text) throw invalid("destinationQueueId", "Enter the name of a queue.")
+      if (!movesAll) return
+      if (bulk.total === 0) bulk.choose(await listMatches(queue, "visible", (await get(queueAt(queue))).counts.visible, report, isStopped))
+      if (kind === "fifo") busyGroups = new Set((await listMatches(queue, "inFlight", Infinity, report, isStopped)).map(({ groupId }) => groupId))
+    },
+  })
+}
+
+/** @param {Selection} selection */
+function redriveMessages(selection) {
+  confirmMove(selection, {
+    title: `Redrive ${plural(selection.matches.length, "message")}?`, action: "Redrive", hint: "Leave empty to return each message to its source queue.",
+    inside: h("p", {}, "A redriven message keeps its ID, body and attributes. Its receive count restarts."),
+  })
+}
+
+/**
+ * An archive's messages have no source queue.
+ * @param {Selection} selection
+ */
+function replayMessages(selection) {
+  confirmMove(selection, {
+    title: `Replay ${plural(selection.matches.length, "message")}?`, action: "Replay", needsDestination: true,
+    hint: "For webhooks, the queue that they arrived in. Only that queue signs them again.",
+    inside: h("p", {}, "A replay moves each message out of this queue, with its body and attributes."),
+  })
+}
+
 // queue is the page's own or its dead-letter queue. Live messages move only to a named destination.
 
 function redrive(page, queue) {
   const isLive = !queue.counts.deadLetterSource
-  const to = field("destinationQueueId", "Destination", {
+  confirmMove({ queue, matches: [], onRemoved: () => page.again() }, {
+    title: isLive ? `Move the messages of ${queue.name}?` : `Redrive ${queue.name}?`, action: isLive ? "Move messages" : "Redrive",
+    movesAll: true, needsDestination: isLive,
     hint: isLive ? "The name of a queue of the same kind." : "Leave empty to return each message to its source queue. "
       + "To move messages that were sent here directly or whose source was deleted, enter a queue of the same kind.",
-  })
-  const bar = h("progress", { "aria-label": "Redrive progress", value: 0 })
-  const told = h("p", { role: "status" })
-  const progress = h("div", { class: "stack", hidden: true }, bar, told)
-  let stopped = false
-
-  const asked = confirmIn({
-    title: isLive ? `Move the messages of ${queue.name}?` : `Redrive ${queue.name}?`, action: isLive ? "Move messages" : "Redrive", kind: "first",
     inside: [
       isLive && note(`${queue.name} is not a dead-letter queue. This moves its own waiting messages, so its consumers will not get them.`
         + (queue.redrivePolicy ? ` Its dead letters are in ${page.deadLetterName}.` : ""), "warn"),
       h("p", {}, queue.counts.visible
         ? `${plural(queue.counts.visible, "visible message")} at the last refresh. They keep their IDs, bodies and attributes, and their receive counts restart.`
-        : "The queue had no visible messages at the last refresh."), to.node, progress],
-    async submit() {
-      if (isLive && !to.text) throw new Refused(400, "invalid_argument", "Enter the name of a queue.", { field: "destinationQueueId" })
-      const body = to.text ? { destinationQueueId: to.text } : {}
-      const { counts } = await get(queueAt(queue.queue))
-      let moved = 0
-      let answer
-      progress.hidden = false
-      bar.max = Math.max(counts.visible, 1)
-      asked.back.textContent = "Stop"
-      try {
-        do {
-          answer = await withPatience(() => post(`${queueAt(queue.queue)}/redrive`, body), () => stopped)
-          moved += answer.moved
-          bar.value = moved
-          told.textContent = `${count(moved)} moved, ${count(answer.remaining)} left`
-        } while (!stopped && answer.moved && answer.remaining && moved < counts.visible)
-      } finally {
-        asked.back.textContent = "Close"
-        progress.hidden = moved === 0 && !answer
-        page.again()
-      }
-      if (answer.remaining && !stopped) {
-        told.textContent += answer.moved && moved >= counts.visible
-          ? ": they arrived during the redrive." : ": they have no source queue. Enter a destination to move them."
-        asked.back.focus()
-        return false
-      }
-      say(`${plural(moved, "message")} moved.`)
-    },
+        : "The queue had no visible messages at the last refresh.")],
   })
-  asked.dialog.addEventListener("close", () => { stopped = true })
-}
-
-// what comes of a full minute of calls, or of a store that is away, passes
-
-async function withPatience(act, stopped) {
-  for (let tries = 0; ; tries++) {
-    try {
-      return await act()
-    } catch (error) {
-      if (!error.passing || error.status === 0 || tries === 5 || stopped()) throw error
-      await new Promise((done) => { setTimeout(done, 1000 * Math.max(error.retryAfter || 1, tries)) })
-    }
-  }
 }

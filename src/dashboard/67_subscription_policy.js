@@ -41,7 +41,7 @@ const policyRows = ({ retryPolicy, rateLimit }) => [
  */
 const numberList = (text, pattern, name, rule) => text.split(/[\s,]+/).filter(Boolean).map((item) => {
   const parts = pattern.exec(item)
-  if (!parts) throw new Refused(400, "invalid_argument", rule, { field: name })
+  if (!parts) throw invalid(name, rule)
   return Number(parts[1]) * DELAY_UNITS[parts[2] || "s"]
 })
 
@@ -72,9 +72,7 @@ function rateFields(stored, unit, hint, burstHint) {
   const burst = field("rateLimit.burst", "Burst", {
     type: "number", value: String(stored?.burst ?? 1), hint: `${burstHint}: 1 to 10,000.`,
   })
-  const showRelevant = () => { period.node.hidden = burst.node.hidden = amount.text === "" }
-  amount.input.addEventListener("input", showRelevant)
-  showRelevant()
+  revealWith(amount, period, burst)
 
   return {
     nodes: [amount.node, period.node, burst.node],
@@ -89,7 +87,7 @@ function policyFields({ retryPolicy, rateLimit }) {
     value: retryPolicy?.pauseOn?.join(", ") ?? "", hint: "HTTP statuses that pause the subscription, such as 410. Needs retry delays.",
   })
   const pauseAfter = field("retryPolicy.pauseAfterSeconds", "Pause after", {
-    type: "number", unit: "seconds", wide: true, value: String(retryPolicy?.pauseAfterSeconds ?? ""),
+    type: "number", unit: "seconds", wide: true, optional: true, value: String(retryPolicy?.pauseAfterSeconds ?? ""),
     hint: "Pauses the subscription when deliveries have failed for this long: 1 minute to 14 days. Needs retry delays.",
   })
   const acknowledgeOn = field("retryPolicy.acknowledgeOn", "Acknowledge on", {
@@ -101,7 +99,7 @@ function policyFields({ retryPolicy, rateLimit }) {
   const readRetryPolicy = () => ({
     delaysSeconds: readDelays(delays.text),
     pauseOn: numberList(statuses.text, /^(\d{3})$/, "retryPolicy.pauseOn", "Enter HTTP statuses such as 404, 410."),
-    pauseAfterSeconds: pauseAfter.text ? pauseAfter.number : undefined,
+    pauseAfterSeconds: pauseAfter.number,
     acknowledgeOn: acknowledgeOn.text
       ? numberList(acknowledgeOn.text, /^(\d{3})$/, "retryPolicy.acknowledgeOn", "Enter HTTP statuses such as 302, 303.") : undefined,
   })

@@ -1,6 +1,8 @@
 
 // The subscription of a queue: one at most.
 
+const subscriptionOf = async ({ queue }) => (await get(`/subscriptions?${new URLSearchParams({ queue })}`)).subscriptions[0] ?? null
+
 function subscriptionCard(page, onChange) {
   const box = h("div", {}, card("Subscription", { "aria-busy": "true" }, h("p", { class: "muted" }, "…")))
   let is
@@ -23,9 +25,7 @@ function subscriptionCard(page, onChange) {
   }
 
   async function load() {
-    const query = new URLSearchParams({ queue: page.queue.queue })
-    const { subscriptions } = await readLatest(() => is, () => get(`/subscriptions?${query}`))
-    draw(subscriptions[0] ?? null)
+    draw(await readLatest(() => is, () => subscriptionOf(page.queue)))
   }
 
   const unsubscribed = () => h("div", { class: "empty" },
@@ -50,7 +50,7 @@ function subscriptionCard(page, onChange) {
 
   const actions = (s) => h("div", { class: "row" },
     s.state === "active" ? button("Pause", turn(s, "pause"), "plain") : button("Resume", turn(s, "resume"), "first plain"),
-    button("Edit…", () => editSubscription(is, page.queue.declared, draw), "plain"),
+    button("Edit…", () => editSubscription(page.queue, draw), "plain"),
     button("Rotate secret…", () => rotate(is), "plain"),
     button("Delete…", () => unsubscribe(page, is, () => draw(null)), "danger plain"))
 
@@ -64,10 +64,6 @@ function subscriptionCard(page, onChange) {
 }
 
 const PAUSE_CAUSES = { request: "A request", pauseOn: "A status in “Pause on”", pauseAfterSeconds: "Failures that lasted for “Pause after”" }
-
-const existingSecretField = () => field("signingSecret", "Existing signing secret", {
-  wide: true, type: "password", hint: "Optional: a whsec_ secret that the endpoint already has. Leave empty to generate one.",
-})
 
 /** @param {string} id */
 function reportQueueLink(id) {
@@ -102,7 +98,7 @@ function described(s, reportQueue) {
   ]
 }
 
-function subscriptionFields(s) {
+function subscriptionFields(s, secret) {
   const kind = field("target.kind", "Deliver to", {
     wide: true, options: [["https", "A URL"], ["location", "An nginx location"]], value: s?.target.kind ?? "https",
   })
@@ -145,13 +141,12 @@ function subscriptionFields(s) {
     type: "number", value: String(s?.maxConcurrency ?? 10), hint: "Maximum concurrent deliveries: 1 to 100.",
   })
   const policies = policyFields(s ?? {})
-  const existing = !s && existingSecretField()
   const paused = !s && field("state", "Start paused", {
     type: "checkbox", wide: true, hint: "Lets you configure the signing secret on the endpoint before deliveries start.",
   })
   return {
-    node: h("div", { class: "fields" }, kind.node, url.node, name.node, format.node, keep?.node, headers.node,
-      timeout.node, batch.node, open.node, policies.nodes, existing && existing.node, paused && paused.node),
+    nodes: h("div", { class: "fields" }, kind.node, url.node, name.node, format.node, keep?.node, headers.node,
+      timeout.node, batch.node, open.node, policies.nodes, secret?.existing.node, paused && paused.node),
     values: () => ({
       target: {
         ...(kind.text === "location" ? { name: name.text } : { url: url.text }),
@@ -161,58 +156,60 @@ function subscriptionFields(s) {
       },
       batchSize: format.node.hidden ? undefined : batch.node.hidden ? 1 : batch.number,
       maxConcurrency: open.number, ...policies.values(),
-      ...(existing && existing.text && { signingSecret: existing.text }),
       ...(paused && paused.input.checked && { state: "paused" }),
     }),
   }
 }
 
 function subscribe(page, draw) {
-  const fields = subscriptionFields(null)
-  const once = onceOnly()
-  let secret
-  const { dialog } = askIn({
-    title: `Subscribe an endpoint to ${page.queue.name}`, action: "Subscribe", inside: fields.node,
+  const secret = new SecretField()
+  const fields = subscriptionFields(null, secret)
+  const create = idempotentPost("/subscriptions")
+  secret.showAfter(askIn({
+    title: `Subscribe an endpoint to ${page.queue.name}`, action: "Subscribe", inside: fields.nodes, isIdempotent: true,
     async submit() {
       const values = { queueId: page.queue.queue, ...fields.values() }
-      const { signingSecret, standardWebhooksSecret, ...created } = await post("/subscriptions", values, once(values))
-      secret = signingSecret && { signingSecret, standardWebhooksSecret }
-      draw(created)
-      say(secret ? "Subscription created." : "The subscription was already created. If you do not have its signing secret, rotate it.")
+      const created = await secret.send((signingSecret) => create({ ...values, signingSecret }))
+      draw({ ...created, signingSecret: undefined, standardWebhooksSecret: undefined })
+      say("Subscription created.")
     },
-  })
-  dialog.addEventListener("close", () => { if (secret) showSecret(secret) })
+  }))
 }
 
-function editSubscription(s, declared, draw) {
-  const fields = subscriptionFields(s)
-  const asked = askIn({
-    title: "Edit subscription", action: "Save", inside: fields.node,
-    async submit() {
-      draw(await call("PATCH", subscriptionAt(s.subscription), fields.values()))
-      say(`Subscription saved. Changes apply from the next delivery.${undone()}`)
+function editSubscription(queue, draw) {
+  const { declared } = queue
+  return editIn({
+    title: "Edit subscription", declared: declared?.subscription ? ["target.kind", ...declared.subscriptionSettings ?? []] : [],
+    async read() {
+      const current = await subscriptionOf(queue)
+      if (!current) throw new Refused(404, "not_found", "The subscription has been deleted.")
+      return current
+    },
+    form: subscriptionFields,
+    async save({ changes, current, before, after }) {
+      if (changes.target) changes.target = changesOf(before.target, after.target, current.target)
+      draw(await call("PATCH", subscriptionAt(current.subscription), changes).catch((error) => {
+        if (error.field !== "target.headers" || after.target.headers || !current.target.headerNames) throw error
+        throw invalid("keepHeaders", "The stored headers cannot go to another host or location. Clear this, and enter any headers again.")
+      }))
+      return "Subscription saved. Changes apply from the next delivery."
     },
   })
-  const undone = markDeclared(asked, declared?.subscription ? ["target.kind", ...declared.subscriptionSettings ?? []] : [])
 }
 
 function rotate(s) {
-  const existing = existingSecretField()
-  let secret
-  const { dialog } = confirmIn({
-    title: "Rotate the signing secret?", action: "Rotate secret", kind: "first",
-    inside: [h("p", {}, "The new secret is shown only once. For 24 hours, deliveries are signed with both the old and the new secret. "
-                        + "Add the new secret to your endpoint within that time."), existing.node],
-    async submit() {
-      secret = await post(`${subscriptionAt(s.subscription)}/rotate-secret`, existing.text ? { signingSecret: existing.text } : undefined)
-    },
-  })
-  dialog.addEventListener("close", () => { if (secret) showSecret(secret) })
+  const secret = new SecretField()
+  secret.showAfter(confirmIn({
+    title: "Rotate the signing secret?", action: "Rotate secret", kind: "first", isIdempotent: true,
+    inside: [h("p", {}, "The new secret is shown only once. Deliveries are also signed with the old one for up to 24 hours, so add the new one to your endpoint within that time."),
+      h("p", {}, "At most four secrets are active. If this is the fourth rotation within 24 hours, the oldest stops immediately."), secret.existing.node],
+    submit: () => secret.send((signingSecret) => post(`${subscriptionAt(s.subscription)}/rotate-secret`, { signingSecret })),
+  }))
 }
 
 function unsubscribe(page, s, gone) {
   confirmIn({
-    title: "Delete the subscription?", action: "Delete subscription",
+    title: "Delete the subscription?", action: "Delete subscription", isIdempotent: true,
     inside: [h("p", {}, "Deliveries will stop. The queue and its messages are not affected."), page.queue.declared?.subscription && note(
       "nginx.conf declares this subscription, so nginx creates it again. To stop deliveries, pause it, or first remove push= and reload.", "warn")],
     async submit() {

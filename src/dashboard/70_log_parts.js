@@ -9,11 +9,19 @@ const queen = (method, path, needs, { body, ...more } = {}) =>
 
 // A name in a path. Browsers take dots away, and other ones have no place there.
 
-function inPath(name) {
+function inPath(name, fieldName) {
   if (name === "" || name === "." || name === ".." || !whole(name)) {
-    throw new Refused(400, "invalid_argument", "Browsers cannot send this name in a URL path. Use another API client.")
+    throw invalid(fieldName, "Browsers cannot send this name in a URL path. Use another API client.")
   }
   return encodeURIComponent(name)
+}
+
+// The dashboard creates no log that it could not open.
+
+function newLogName({ input: { value } }) {
+  if (value === "") throw invalid("queue", "Enter a log name.")
+  inPath(value, "queue")
+  return value
 }
 
 const logAt = (name) => `/resources/queues/${inPath(name)}`

@@ -103,30 +103,29 @@ function deleteLog({ name, log }) {
   })
 }
 
-// Partitions: those with most that is not consumed of the first ones that there are.
+// The largest of the first partitions. Lag belongs to a group, so the groups' card has it.
 
 function partitionsCard(page, messages) {
   const list = h("div", {})
   const limit = h("select", { "aria-label": "Number of partitions to scan", onchange: () => load() },
     [100, 1000].map((n) => h("option", { value: n }, `Scan first ${count(n)}`)))
   const table = liveTable({
-    caption: "Partitions with pending counts for consumers without a group",
-    columns: [["Partition"], ["Messages", "n"], ["Pending", "n"], ["Newest", "n"]],
+    caption: "Partitions and their stored messages",
+    columns: [["Partition"], ["Messages", "n"], ["Newest", "n"]],
     key: (partition) => partition.id,
     title: (partition) => button(named(partition.name), () => messages.only(partition.name), "link"),
-    put(partition, [all, pending, newest]) {
+    put(partition, [all, newest]) {
       putNumber(all, partition.stats.total)
-      putNumber(pending, partition.stats.pending)
       newest.replaceChildren(partition.newestMessage ? moment(partition.newestMessage) : "–")
     },
   })
 
   const load = loader(list, async () => {
     const { partitions, totals } = await oneLog(page.name, limit.value)
-    const most = partitions.sort((a, b) => b.stats.pending - a.stats.pending || b.stats.total - a.stats.total).slice(0, 25)
+    const most = partitions.sort((a, b) => b.stats.total - a.stats.total).slice(0, 25)
     table.show(most)
     return [table.node, h("p", { class: "muted small" },
-      `${count(most.length)} of ${plural(totals.partitions, "partition")}, sorted by pending messages.`)]
+      `${count(most.length)} of ${plural(totals.partitions, "partition")}, largest first.`)]
   })
   return { load, node: card("Partitions", { head: [limit, button("Refresh", load, "plain")], class: "table" }, list) }
 }

@@ -16,6 +16,9 @@ const OPTIONS = [
 // those by which a message leaves count only while this one says so
 const KEPT_OPTIONS = ["retentionSeconds", "completedRetentionSeconds"]
 
+// 0 does not turn these off.
+const REQUIRED_OPTIONS = ["leaseTime", "retryLimit"]
+
 const keepsDead = (options) => options.deadLetterQueue || options.dlqAfterMaxRetries
 
 function optionsCard(page) {
@@ -32,7 +35,7 @@ function optionsCard(page) {
     ["ID", h("code", {}, id)]))
 }
 
-// log is null for a new one; changes() are those that somebody has made
+// log is null for a new one
 
 function logFields(log) {
   const was = log?.options
@@ -40,49 +43,56 @@ function logFields(log) {
     namespace: field("namespace", "Namespace", { value: log?.namespace ?? "" }),
     task: field("task", "Task", { value: log?.task ?? "", hint: "Consumers can pop from all logs that share a namespace or task." }),
   }
-  const numbers = OPTIONS.map(([name, label, unit, usual, hint]) => {
-    const before = String(was?.[name] ?? usual)
-    return { name, before, field: field(name, label, { type: "number", unit, hint, value: before }) }
-  })
+  const numbers = Object.fromEntries(OPTIONS.map(([name, label, unit, usual, hint]) =>
+    [name, field(name, label, { type: "number", unit, hint, value: String(was?.[name] ?? usual), off: REQUIRED_OPTIONS.includes(name) ? undefined : 0 })]))
   const check = (name, label, checked, hint) => field(name, label, { type: "checkbox", wide: true, value: Boolean(checked), hint })
-  const retention = check("retentionEnabled", "Enable retention", was?.retentionEnabled, "Required for both retention settings.")
+  const retention = check("retentionEnabled", "Enable retention", was?.retentionEnabled, "If off, messages are kept forever, or until their max wait time.")
   const dead = check("deadLetterQueue", "Keep dead letters", was ? keepsDead(was) : true, "If off, messages that exceed the retry limit are dropped.")
   const sealed = check("encryptionEnabled", "Encrypt payloads at rest", was?.encryptionEnabled, "Applies to new messages only.")
+  const kept = KEPT_OPTIONS.map((name) => numbers[name])
+  revealWith(retention, ...kept)
 
   return {
-    nodes: h("div", { class: "fields" }, texts.namespace.node, texts.task.node, numbers.map(({ field: f }) => f.node),
-      retention.node, dead.node, sealed.node),
-    changes() {
-      const options = {}
-      for (const { name, before, field: f } of numbers) if (f.text !== before) options[name] = f.number ?? 0
-      for (const [name, { input }] of [["retentionEnabled", retention], ["encryptionEnabled", sealed]]) {
-        if (input.checked !== Boolean(was?.[name])) options[name] = input.checked
-      }
-      if (dead.input.checked !== (was ? Boolean(keepsDead(was)) : true)) {
-        options.deadLetterQueue = options.dlqAfterMaxRetries = dead.input.checked
-      }
-      const changed = { options }
-      for (const [name, { input }] of Object.entries(texts)) if (input.value !== (log?.[name] ?? "")) changed[name] = input.value
-      return changed
-    },
+    nodes: h("div", { class: "fields" }, [texts.namespace, texts.task, ...Object.values(numbers).filter((f) => !kept.includes(f)), retention, ...kept, dead, sealed]
+      .map(({ node }) => node)),
+    values: () => ({
+      namespace: texts.namespace.input.value, task: texts.task.input.value,
+      ...Object.fromEntries(Object.entries(numbers).filter(([, f]) => !f.node.hidden).map(([name, f]) => [name, f.number])),
+      retentionEnabled: retention.input.checked, encryptionEnabled: sealed.input.checked,
+      deadLetterQueue: dead.input.checked, dlqAfterMaxRetries: dead.input.checked,
+    }),
   }
 }
 
-// others may have changed something since the page has asked
+const configureLog = (queue, { namespace, task, ...options }) =>
+  queen("POST", "/configure", "queen.use.configure", { body: { queue, namespace, task, options } })
+
+// The API has no age of a log's oldest message, so every reduction asks.
+
+async function confirmLogRetention({ name, options, totals }, wanted) {
+  const limit = (given, option) => (KEPT_OPTIONS.includes(option) && !given.retentionEnabled ? 0 : given[option]) || Infinity
+  const lowest = (given, names) => Math.min(...names.map((option) => limit(given, option)))
+  const ofAll = ["maxWaitTimeSeconds", "retentionSeconds"]
+  if (totals.total === 0) return
+
+  for (const [what, names] of [["consumed and unconsumed messages", ofAll], ["consumed messages", [...ofAll, "completedRetentionSeconds"]]]) {
+    const seconds = lowest(wanted, names)
+    if (seconds < lowest(options, names)) {
+      return confirmShortening(visibleString(name), names.find((option) => limit(wanted, option) === seconds), deletionText(what, seconds))
+    }
+  }
+}
 
 function editLog(page) {
   const shown = visibleString(page.name)
-  const fields = logFields(page.log)
-  askIn({
-    title: `Options for ${shown}`, action: "Save", inside: fields.nodes,
-    async submit() {
-      const { options, ...texts } = fields.changes()
-      const now = await oneLog(page.name)
-      await queen("POST", "/configure", "queen.use.configure", { body: {
-        queue: page.name, namespace: now.namespace, task: now.task, ...texts, options: { ...now.options, ...options },
-      } })
-      say(`Options for ${shown} saved.`)
-      page.changed(await oneLog(page.name))
+  return editIn({
+    title: `Options for ${shown}`, read: () => oneLog(page.name), form: logFields,
+    async save({ changes, current }) {
+      const wanted = { namespace: current.namespace, task: current.task, ...current.options, ...changes }
+      await confirmLogRetention(current, wanted)
+      const { namespace, task, options } = await configureLog(page.name, wanted)
+      page.changed({ ...current, namespace, task, options })
+      return `Options for ${shown} saved.`
     },
   })
 }
@@ -90,16 +100,16 @@ function editLog(page) {
 function createLog() {
   const name = field("queue", "Name", { wide: true, hint: "Cannot be changed later." })
   const fields = logFields(null)
+  const defaults = fields.values()
   askIn({
-    title: "Create a log", action: "Create log", inside: [h("div", { class: "fields" }, name.node), fields.nodes],
+    title: "Create a log", action: "Create log", inside: [h("div", { class: "fields" }, name.node), fields.nodes], isIdempotent: true,
     async submit() {
-      const queue = name.input.value
-      if (queue === "") throw new Refused(400, "invalid_argument", "Enter a name.", { field: "queue" })
-      const { options, ...texts } = fields.changes()
+      const queue = newLogName(name)
+      const changes = changesOf(defaults, fields.values(), {})
       if ((await theLog(queue)).length) {            // it would have these options then
         throw new Refused(409, "already_exists", "A log with this name already exists.", { field: "queue" })
       }
-      await queen("POST", "/configure", "queen.use.configure", { body: { queue, ...texts, options } })
+      await configureLog(queue, changes)
       say(`Log ${visibleString(queue)} created.`)
       location.hash = logHref(queue)
     },

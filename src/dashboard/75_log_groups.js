@@ -103,8 +103,7 @@ function showPartitions(page, group) {
 
 function seekGroup(page, group) {
   const to = field("to", "Seek to", {
-    value: "end", options: [["start", "Beginning (oldest message)"], ["end", "End (new messages only)"],
-                            ["time", "A point in time"]],
+    options: [["", "Choose…"], ["start", "Beginning (oldest message)"], ["end", "End (new messages only)"], ["time", "A point in time"]],
   })
   const time = field("timestamp", "Time", { type: "datetime-local", step: "1", hint: "In your browser's time zone." })
   const partition = field("partition", "Partition", { hint: "Leave empty for all partitions." })
@@ -117,6 +116,7 @@ function seekGroup(page, group) {
     inside: [h("p", {}, "This moves the group's offset. Seeking forward skips messages; seeking backward redelivers them. "
                         + "Active leases are revoked, so their messages can no longer be acknowledged."), partition.node, to.node, time.node],
     async submit() {
+      if (to.text === "") throw invalid("to", "Choose where to seek.")
       const body = to.input.value === "end" ? { toEnd: true }
         : { timestamp: to.input.value === "start" ? "1970-01-01T00:00:00Z" : chosenTime(time) }
       const one = partition.input.value
@@ -130,7 +130,7 @@ function seekGroup(page, group) {
 
 function chosenTime(time) {
   const date = new Date(time.input.value)
-  if (Number.isNaN(date.getTime())) throw new Refused(400, "invalid_argument", "Choose a date and a time.", { field: "timestamp" })
+  if (Number.isNaN(date.getTime())) throw invalid("timestamp", "Choose a date and a time.")
   return date.toISOString()
 }
 

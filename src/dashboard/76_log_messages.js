@@ -59,6 +59,20 @@ function turner(load) {
 const STATUSES = [["", "All messages"], ["pending", "Pending"], ["processing", "Leased"], ["completed", "Completed"], ["dead_letter", "Dead letter"]]
 const STATUS_KINDS = { pending: "", processing: "warn", completed: "ok", dead_letter: "bad" }
 
+const LOG_PAGE = 200
+
+// The API applies a status only to the page that it has cut, so this filters all that it can list: at most 1,000 messages or 4 MiB.
+
+async function scanLog(query, status) {
+  const matches = new Map()               // by id, because a push shifts the pages
+  for (let scanned = 0; ;) {
+    const { messages } = await lookAt("/messages", new URLSearchParams({ ...query, limit: LOG_PAGE, offset: scanned }), "queen.read.messages")
+    for (const message of messages) if (message.status === status) matches.set(message.id, message)
+    scanned += messages.length
+    if (messages.length < LOG_PAGE) return { matches: [...matches.values()], scanned }
+  }
+}
+
 function logMessages(page) {
   const list = h("div", {})
   const anew = () => {
@@ -71,18 +85,20 @@ function logMessages(page) {
   for (const input of [limit, status, partition]) input.addEventListener("change", anew)
 
   const load = loader(list, async () => {
-    const query = new URLSearchParams({
-      queue: page.name, from: "1970-01-01T00:00:00Z", limit: limit.value, offset: pages.offset,
-      ...(status.value && { status: status.value }), ...(partition.value && { partition: partition.value }),
-    })
-    const { messages } = await lookAt("/messages", query, "queen.read.messages")
-    const size = Number(limit.value)                 // of which a status chooses
-    pages.show(size, status.value ? pages.offset + size < page.log.totals.total : messages.length === size)
+    const query = { queue: page.name, from: "1970-01-01T00:00:00Z", ...(partition.value && { partition: partition.value }) }
+    const { offset } = pages
+    const size = Number(limit.value)
+    const scan = status.value && await scanLog(query, status.value)
+    const messages = scan ? scan.matches.slice(offset, offset + size)
+      : (await lookAt("/messages", new URLSearchParams({ ...query, limit: size, offset }), "queen.read.messages")).messages
+    const searched = scan && h("p", { class: "muted small" }, `Searched the newest ${count(scan.scanned)} of the log's `
+      + `${plural(Math.max(page.log.totals.total, scan.scanned), "message")}: ${plural(scan.matches.length, "match", "matches")}.`)
+    pages.show(size, scan ? offset + size < scan.matches.length : messages.length === size)
     if (messages.length) {
       const asOf = h("p", { class: "muted small" }, "Newest first, as of ", moment(new Date().toISOString()))
-      return [asOf, h("ol", {}, messages.map(logMessage)), pages.line]
+      return [searched, asOf, h("ol", {}, messages.map(logMessage)), pages.line]
     }
-    return [h("div", { class: "empty" }, h("p", {}, "No matching messages."),
+    return [searched, h("div", { class: "empty" }, h("p", {}, "No matching messages."),
       button("Push a test message", () => pushMessage(page))), pages.line]
   })
   const pages = turner(load)
@@ -196,21 +212,22 @@ function pushMessage(page) {
   const partition = field("partition", "Partition", { placeholder: "Default", hint: "Messages in a partition are kept in order." })
   const id = field("transactionId", "Transaction ID", { hint: "Used for deduplication. Leave empty to generate one." })
   const payload = field("payload", "Payload", { type: "textarea", hint: "JSON, such as {\"id\": 1} or \"text\"." })
+  const keyOf = idempotencyKeys()
+  const dedupWindow = page.log?.options.dedupWindowSeconds
 
   askIn({
     title: page.name === undefined ? "Push a message" : `Push a message to ${visibleString(page.name)}`, action: "Push",
-    inside: [h("div", { class: "fields" }, queue && queue.node, partition.node, id.node), payload.node],
+    inside: [h("div", { class: "fields" }, queue && queue.node, partition.node, id.node), payload.node], isIdempotent: dedupWindow > 0,
+    ifLost: `The message may have been stored. ${dedupWindow > 0 ? `For ${duration(dedupWindow)}, pushing it again unchanged stores no second copy.`
+      : "If the log has no deduplication window, pushing it again stores a second copy."}`,
     async submit() {
-      const name = page.name ?? queue.input.value
-      const wrong = (text, at) => { throw new Refused(400, "invalid_argument", text, { field: at }) }
-      if (name === "") wrong("Enter a log name.", "queue")
+      const item = { queue: page.name ?? newLogName(queue), partition: partition.input.value || undefined }
       try {
         JSON.parse(payload.input.value)
       } catch (error) {
-        wrong(`Invalid JSON: ${error.message}`, "payload")
+        throw invalid("payload", `Invalid JSON: ${error.message}`)
       }
-      const rest = JSON.stringify({ queue: name, ...(partition.input.value && { partition: partition.input.value }),
-                                    ...(id.input.value && { transactionId: id.input.value }) })
+      const rest = JSON.stringify({ ...item, transactionId: id.input.value || keyOf([item, payload.input.value]) })
       const [stored] = await queen("POST", "/push", "queen.push", { body: `{"items":[${rest.slice(0, -1)},"payload":${payload.input.value}}]}` })
       const shown = visibleString(stored.transaction_id)
       say(stored.status === "duplicate" ? `Message ${shown} is a duplicate and was not stored again.`

@@ -35,13 +35,13 @@ function span(text) {
   return Number.isInteger(n) || n >= 60 ? duration(n) : `${n} s`
 }
 
-// a field of seconds, which may have a part of one; undefined where it is empty
+// a field of seconds, which may have a part of one; undefined if it is optional and empty
 
 function spanField(name, label, { value, ...rest }) {
   const is = field(name, label, { type: "number", unit: "seconds", value: value === undefined ? "" : String(secondsOf(value)), ...rest })
   is.span = () => {
-    if (is.text === "") return undefined
-    return `${/^\d{1,9}\.\d{1,9}$/.test(is.text) ? is.text : is.number}s`
+    const seconds = /^\d{1,9}\.\d{1,9}$/.test(is.text) ? is.text : is.number
+    return seconds === undefined ? undefined : `${seconds}s`
   }
   return is
 }
@@ -65,40 +65,11 @@ const nameField = () => field("name", "Name", {
 // an empty name would be another path
 
 function nameIn(name) {
-  if (name.text === "") throw new Refused(400, "invalid_argument", "Enter a name.", { field: "name" })
+  if (name.text === "") throw invalid("name", "Enter a name.")
   return name.text
 }
 
 const labelsField = (labels) => pairsField("labels", "Label", "Up to 64 labels. Use lowercase letters, digits, “_” and “-”.", labels)
 
-// The settings of a topic or a subscription in a form. What somebody has changed is sent,
-// and nothing else: others may have changed the rest meanwhile.
-
-function editSettings(what, id, fields, done, confirm) {
-  const before = fields.values()
-  askIn({
-    title: `Settings for ${id}`, action: "Save", inside: fields.nodes,
-    async submit() {
-      await confirm?.(fields.values())
-      const now = await patchOf(what, id, before, fields.values())
-      if (now) done(now)
-      say("Settings saved.")
-    },
-  })
-}
-
-const differing = (before, now) => Object.keys(now).filter((name) => JSON.stringify(now[name]) !== JSON.stringify(before[name]))
-
-// before and now: what the form said and says; null where that is the same
-
-async function patchOf(what, id, before, now) {
-  const changed = differing(before, now)
-  if (changed.length === 0) return null
-  const mask = changed.flatMap((name) => (name === "pushConfig" ? pushMask(before.pushConfig, now.pushConfig) : name))
-  return pubsub("PATCH", `/${what}s/${encodeURIComponent(id)}`, { [what]: Object.fromEntries(changed.map((name) => [name, now[name]])), updateMask: mask.join(",") })
-}
-
-// what is pushed before and after keeps what the form does not ask for
-
-const pushMask = (before, now) => before.pushEndpoint && now.pushEndpoint
-  ? differing(before, now).map((part) => `pushConfig.${part}`) : "pushConfig"
+const patchResource = (what, id, changes, mask = Object.keys(changes)) =>
+  pubsub("PATCH", `/${what}s/${encodeURIComponent(id)}`, { [what]: changes, updateMask: mask.join(",") })

@@ -23,10 +23,14 @@ async function topicPage(id) {
         button("Delete…", () => deleteTopic(page), "danger"))),
     h("div", { class: "stack" }, subs, settings))
   changed(topic)
+  watch(settings, async () => {
+    const now = await readLatest(() => page.topic, () => getTopic(id))
+    if (!isSame(now, page.topic)) changed(now)
+  }, undefined, EVERY)
 }
 
 function topicSettings({ id, topic }, done) {
-  return card("Settings", { head: button("Edit settings", () => editSettings("topic", id, topicFields(topic), done), "plain") },
+  return card("Settings", { head: button("Edit settings", () => editTopic(id, done), "plain") },
     pairs(
       ["Message retention", topic.messageRetentionDuration
         ? `${span(topic.messageRetentionDuration)}, including acknowledged messages`
@@ -78,20 +82,33 @@ function topicSubs(page) {
 function topicFields(topic) {
   const name = !topic && nameField()
   const kept = spanField("messageRetentionDuration", "Message retention", {
-    wide: true, value: topic?.messageRetentionDuration,
+    wide: true, optional: true, value: topic?.messageRetentionDuration,
     hint: "Optional, 600 to 2,678,400. Keeps all messages in Redis memory so that subscriptions can replay them.",
   })
   const labels = labelsField(topic?.labels)
   return {
     name, nodes: [h("div", { class: "fields" }, name && name.node, kept.node), labels.node],
-    values: () => ({ messageRetentionDuration: kept.span(), labels: labels.pairs() }),
+    values: () => ({ messageRetentionDuration: kept.span(), labels: labels.pairs() ?? {} }),
   }
+}
+
+function editTopic(id, done) {
+  const kept = ({ messageRetentionDuration = "0s" }) => secondsOf(messageRetentionDuration)
+  return editIn({
+    title: `Settings for ${id}`, read: () => getTopic(id), form: topicFields,
+    async save({ changes, current }) {
+      const seconds = kept({ ...current, ...changes })
+      if (seconds < kept(current)) await confirmShortening(id, "messageRetentionDuration", deletionText("messages that the topic keeps for replay", seconds))
+      done(await patchResource("topic", id, changes))
+      return "Settings saved."
+    },
+  })
 }
 
 function createTopic() {
   const fields = topicFields(null)
   askIn({
-    title: "Create a topic", action: "Create topic", inside: fields.nodes,
+    title: "Create a topic", action: "Create topic", inside: fields.nodes, isIdempotent: true,
     async submit() {
       const id = nameIn(fields.name)
       await pubsub("PUT", topicAt(id), fields.values())
@@ -130,6 +147,7 @@ function publishMessage(page) {
   const attributes = pairsField("attributes", "Attribute", "Up to 100, used by subscription filters. A message needs data or at least one attribute.")
   askIn({
     title: `Publish to ${page.id}`, action: "Publish", inside: [data.node, h("div", { class: "fields" }, key.node), attributes.node],
+    ifLost: "The message may have been stored. Publishing it again can store a second copy.",
     async submit() {
       const message = { data: base64(data.input.value) || undefined, orderingKey: key.input.value || undefined, attributes: attributes.pairs() }
       const { messageIds: [id] } = await pubsub("POST", `${topicAt(page.id)}:publish`, { messages: [message] }, { has: "messageIds" })

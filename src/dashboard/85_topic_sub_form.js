@@ -50,9 +50,7 @@ function pushFields(config) {
   const audience = field("pushConfig.oidcToken.audience", "OIDC audience", {
     value: config.oidcToken?.audience ?? "", hint: "Default: the endpoint URL.",
   })
-  const more = () => { for (const { node } of [sent, account, audience]) node.hidden = url.text === "" }
-  url.input.addEventListener("input", more)
-  more()
+  revealWith(url, sent, account, audience)
 
   const token = () => account.text || audience.text
     ? { serviceAccountEmail: account.text || undefined, audience: audience.text || undefined } : undefined
@@ -64,13 +62,14 @@ function pushFields(config) {
 
 function retryFields(policy) {
   const least = spanField("retryPolicy.minimumBackoff", "Minimum backoff", {
-    value: policy?.minimumBackoff, hint: "0 to 600. The first retry delay, which doubles after each failure.",
+    optional: true, value: policy?.minimumBackoff, hint: "0 to 600 (default: 10). The first retry delay, which doubles after each failure.",
   })
   const most = spanField("retryPolicy.maximumBackoff", "Maximum backoff", {
-    value: policy?.maximumBackoff, hint: "0 to 600. If both are empty, a pulled message is redelivered immediately. Failed pushes always back off, from 100 ms up to 60 s.",
+    optional: true, value: policy?.maximumBackoff, hint: "0 to 600 (default: 600). If both are empty, a pulled message is redelivered immediately. Failed pushes always back off, from 100 ms up to 60 s.",
   })
   const value = () => {
     const [a, b] = [least.span(), most.span()]
+    if (policy && !a !== !b) throw invalid(`retryPolicy.${a ? "maximum" : "minimum"}Backoff`, "Enter seconds, or empty both backoffs to remove the retry policy.")
     return a || b ? { ...(a && { minimumBackoff: a }), ...(b && { maximumBackoff: b }) } : undefined
   }
   return { nodes: [least.node, most.node], value }
@@ -78,11 +77,12 @@ function retryFields(policy) {
 
 function deadFields(policy, names) {
   const topic = field("deadLetterPolicy.deadLetterTopic", "Dead-letter topic", {
-    list: names, value: policy ? idOf(policy.deadLetterTopic) : "", hint: "Optional. An existing topic in this project.",
+    list: names, value: policy ? idOf(policy.deadLetterTopic) : "", hint: "Optional. An existing topic in this project. If it has no subscription or retention, dead letters are dropped.",
   })
   const attempts = field("deadLetterPolicy.maxDeliveryAttempts", "Max delivery attempts", {
     type: "number", value: String(policy?.maxDeliveryAttempts ?? 5), hint: "5 to 100.",
   })
+  revealWith(topic, attempts)
   const value = () => topic.text
     ? { deadLetterTopic: policy?.deadLetterTopic && idOf(policy.deadLetterTopic) === topic.text ? policy.deadLetterTopic
         : fullName("topics", topic.text), maxDeliveryAttempts: attempts.number }
@@ -101,7 +101,7 @@ async function subFields(sub) {
     value: sub?.messageRetentionDuration ?? DEFAULT_SUB_RETENTION, hint: "How long a message is kept: 600 to 2,678,400.",
   })
   const unused = spanField("expirationPolicy.ttl", "Expires after", {
-    value: sub ? sub.expirationPolicy?.ttl : "2678400s", hint: "The subscription is deleted after this much inactivity: at least 86,400. Leave empty to never expire.",
+    optional: true, value: sub ? sub.expirationPolicy?.ttl : "2678400s", hint: "The subscription is deleted after this much inactivity: at least 86,400. Leave empty to never expire.",
   })
   const acked = field("retainAckedMessages", "Retain acknowledged messages", {
     type: "checkbox", wide: true, value: sub?.retainAckedMessages === true, hint: "Lets a seek replay them during the retention period.",
@@ -126,20 +126,43 @@ async function subFields(sub) {
       expirationPolicy: unused.span() ? { ttl: unused.span() } : {},
       retainAckedMessages: acked.input.checked || undefined,
       enableExactlyOnceDelivery: once.input.checked || undefined,
-      retryPolicy: retry.value(), deadLetterPolicy: dead.value(), labels: labels.pairs(),
+      retryPolicy: retry.value(), deadLetterPolicy: dead.value(), labels: labels.pairs() ?? {},
     }),
   }
 }
 
-async function createSub(page) {
-  const fields = await subFields(null)
-  askIn({
-    title: `Subscribe to ${page.id}`, action: "Subscribe", inside: fields.nodes,
+function createSub(page) {
+  return openAfter(() => subFields(null), (fields) => askIn({
+    title: `Subscribe to ${page.id}`, action: "Subscribe", inside: fields.nodes, isIdempotent: true,
     async submit() {
       const id = nameIn(fields.name)
       await pubsub("PUT", subscriptionAt(id), { topic: fullName("topics", page.id), ...fields.values() })
       say(`Subscription ${id} created.`)
       page.again()
+    },
+  }))
+}
+
+async function confirmSubRetention(id, current, wanted) {
+  const [retentionSeconds, seconds] = [current, wanted].map((sub) => secondsOf(sub.messageRetentionDuration))
+  if (seconds < retentionSeconds) await confirmRetention(id, { ...await getCounts(id), retentionSeconds }, "messageRetentionDuration", seconds)
+  if (!current.retainAckedMessages) return
+  const what = "acknowledged messages that the subscription keeps for replay"
+  if (!wanted.retainAckedMessages) await confirmShortening(id, "retainAckedMessages", deletionText(what, 0))
+  else if (seconds < retentionSeconds) await confirmShortening(id, "messageRetentionDuration", deletionText(what, seconds))
+}
+
+function editSub({ id, changed }) {
+  return editIn({
+    title: `Settings for ${id}`, read: () => getSub(id), form: subFields,
+    async save({ changes, current, before, after }) {
+      await confirmSubRetention(id, current, { ...current, ...changes })
+      // A push subscription that stays one keeps the members that the form lacks.
+      const staysPush = before.pushConfig.pushEndpoint && after.pushConfig.pushEndpoint
+      if (changes.pushConfig) changes.pushConfig = staysPush ? changesOf(before.pushConfig, after.pushConfig, current.pushConfig) : after.pushConfig
+      const mask = Object.keys(changes).flatMap((name) => (name === "pushConfig" && staysPush ? Object.keys(changes[name]).map((part) => `${name}.${part}`) : name))
+      changed(await patchResource("subscription", id, changes, mask))
+      return "Settings saved."
     },
   })
 }

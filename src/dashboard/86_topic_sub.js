@@ -95,14 +95,6 @@ function subSettings(page) {
       ["Labels", sub.labels ? labelBadges(sub.labels) : "none"]))
 }
 
-async function editSub(page) {
-  editSettings("subscription", page.id, await subFields(page.sub), page.changed, async ({ messageRetentionDuration: wanted = DEFAULT_SUB_RETENTION }) => {
-    const retentionSeconds = secondsOf(page.sub.messageRetentionDuration)
-    if (secondsOf(wanted) >= retentionSeconds) return
-    await confirmRetention(page.id, { ...await getCounts(page.id), retentionSeconds }, "messageRetentionDuration", secondsOf(wanted))
-  })
-}
-
 // What waits is given up, or comes again: asked for before.
 
 const SEEKS = [
@@ -122,7 +114,7 @@ function seekTo(page) {
     async submit() {
       let at = moments[what.input.value]
       if (!at) {
-        if (!time.input.value) throw new Refused(400, "invalid_argument", "Choose a time.", { field: "time" })
+        if (!time.input.value) throw invalid("time", "Choose a time.")
         at = new Date(time.input.value).toISOString()
       }
       await pubsub("POST", `${subscriptionAt(page.id)}:seek`, { time: at })

@@ -19,15 +19,25 @@ function pulledCard(page) {
       list.replaceChildren(note(inWords(error)))
     }
   }
-  const ask = () => confirmIn({
+  const ask = ({ deadLetterTopic, maxDeliveryAttempts }) => openAfter(() => deadLetterFate(deadLetterTopic), (fate) => confirmIn({
     title: `Pull from ${page.id}?`, action: "Pull", kind: "first",
-    inside: h("p", {}, "Pulling counts as a delivery attempt for each message shown. After ",
-      plural(page.sub.deadLetterPolicy.maxDeliveryAttempts, "attempt"), ", a message is dead-lettered to ", topicLink(page.sub.deadLetterPolicy.deadLetterTopic), "."),
+    inside: h("p", {}, "Pulling counts as a delivery attempt for each message shown. After ", plural(maxDeliveryAttempts, "attempt"), ", a message is ", fate, "."),
     submit: pull,
-  })
-  return card("Messages", { head: [limit, button("Pull and release", () => page.sub.deadLetterPolicy ? ask() : go(), "plain")] },
+  }))
+  return card("Messages", { head: [limit, button("Pull and release", () => page.sub.deadLetterPolicy ? ask(page.sub.deadLetterPolicy) : go(), "plain")] },
     note("Viewing messages pulls them and releases them immediately. This counts as a delivery attempt. "
          + "The messages are hidden from other consumers briefly, or until their retry backoff ends.", "warn"), list)
+}
+
+async function deadLetterFate(name) {
+  const link = topicLink(name)
+  try {
+    const [topic, { subscriptions = [] }] = await Promise.all([getTopic(idOf(name)), pubsub("GET", `${topicAt(idOf(name))}/subscriptions?pageSize=1`)])
+    return subscriptions.length > 0 || topic.messageRetentionDuration ? ["dead-lettered to ", link]
+      : [h("strong", {}, "dropped"), ", because its dead-letter topic ", link, " has no subscription or retention"]
+  } catch {
+    return ["dead-lettered to ", link, ", or dropped if that topic has no subscription or retention"]
+  }
 }
 
 async function lookInto(page, most, list) {
@@ -109,7 +119,7 @@ function snapshotItem(page, { name, expireTime, error }, done) {
 function makeSnapshot(page, done) {
   const name = nameField()
   askIn({
-    title: `Create a snapshot of ${page.id}`, action: "Create snapshot",
+    title: `Create a snapshot of ${page.id}`, action: "Create snapshot", isIdempotent: true,
     inside: [h("p", {}, "The snapshot retains all unacknowledged messages, and all messages published later, for up to 7 days."), name.node],
     async submit() {
       await pubsub("PUT", snapshotAt(nameIn(name)), { subscription: page.sub.name })

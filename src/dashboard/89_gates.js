@@ -50,9 +50,9 @@ async function surveyGates() {
  * @param {() => Promise<void>} refresh
  */
 function pauseGate(gate, refresh) {
-  const length = field("durationSeconds", "Duration", { options: GATE_PAUSES, value: "600" })
+  const length = field("durationSeconds", "Duration", { options: GATE_PAUSES, value: "600", optional: true })
   confirmIn({
-    title: `Pause ${gate.name}?`, action: "Pause gate",
+    title: `Pause ${gate.name}?`, action: "Pause gate", isIdempotent: true,
     inside: [h("p", {}, "Running requests finish. New requests wait, and get 503 after the timeout of queues_wait (default: 30 seconds)."), length.node],
     async submit() {
       await post(`${gateAt(gate)}/pause`, { durationSeconds: length.number })
@@ -72,7 +72,7 @@ async function resumeGate(gate, refresh) {
     await refresh()
     say(`Gate ${gate.name} resumed.`)
   } catch (error) {
-    askIn({ title: `${gate.name} was not resumed`, inside: note(inWords(error)), cancel: "Close", action: undefined, submit: undefined })
+    askIn({ title: `${gate.name} ${/** @type {Refused} */ (error).isUncertain ? "may not have been" : "was not"} resumed`, inside: note(inWords(error)), cancel: "Close" })
   }
 }
 
@@ -81,20 +81,21 @@ async function resumeGate(gate, refresh) {
  * @param {() => Promise<void>} refresh
  */
 function editGateLimits(gate, refresh) {
-  const inputs = GATE_LIMITS.map(([name, label, hint]) => ({ name, input: field(name, label, { type: "number", value: String(gate[name]), hint }) }))
-  askIn({
-    title: `Limits of ${gate.name}`, action: "Save",
-    inside: [inputs.map(({ input }) => input.node), h("p", { class: "under" }, "A change lasts until the numbers of queues_gate in nginx.conf change.")],
-    async submit() {
-      const empty = inputs.find(({ input }) => input.number === undefined)
-      if (empty) throw new Refused(400, "invalid_argument", "Enter a whole number.", { field: empty.name })
-
-      // Unchanged limits are not sent, so that a concurrent change of them stays.
-      const changes = inputs.filter(({ name, input }) => input.number !== gate[name]).map(({ name, input }) => [name, input.number])
-      if (changes.length === 0) return
-      await call("PATCH", gateAt(gate), Object.fromEntries(changes))
+  return editIn({
+    title: `Limits of ${gate.name}`,
+    read: async () => (await get("/gates", { has: "gates" })).gates.find((/** @type {Gate} */ { name }) => name === gate.name) ?? gate,
+    form(/** @type {Gate} */ current) {
+      const inputs = GATE_LIMITS.map(([name, label, hint]) =>
+        field(name, label, { type: "number", value: String(current[name]), hint, off: name === "maxConcurrencyPerGroup" ? 0 : undefined }))
+      return {
+        nodes: [inputs.map(({ node }) => node), h("p", { class: "under" }, "A change lasts until the numbers of queues_gate in nginx.conf change.")],
+        values: () => Object.fromEntries(GATE_LIMITS.map(([name], i) => [name, inputs[i].number])),
+      }
+    },
+    async save({ changes }) {
+      await call("PATCH", gateAt(gate), changes)
       await refresh()
-      say("Limits saved.")
+      return "Limits saved."
     },
   })
 }

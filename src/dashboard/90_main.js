@@ -34,6 +34,7 @@ const PAGES = [
 ]
 
 function route() {
+  closeDialogs()
   forget()
   bar()
   pages++

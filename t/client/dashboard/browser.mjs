@@ -179,12 +179,15 @@ class Stage {
   async check(page, view, what) {
     const wide = await page.evaluate(() => document.documentElement.scrollWidth)
     this.ok(wide <= page.viewportSize().width, `${view}: ${what} is as wide as the page`, wide)
+    const small = await page.evaluate(() => [...document.querySelectorAll("body *")]
+      .filter((node) => node.checkVisibility() && parseFloat(getComputedStyle(node).fontSize) < 12).map((node) => node.outerHTML.slice(0, 100)))
+    this.is(small.slice(0, 5), [], `${view}: ${what} has no text below 12 px`)
     await this.shot(page, `${view}-${what}`)
     await this.axe(page, `${view}, ${what}`)
   }
 
   async shot(page, what) {
-    if (shots) await page.screenshot({ path: `${shots}/${this.name}-${what}.png`, fullPage: true })
+    if (shots) await page.screenshot({ path: `${shots}/${this.name}-${what}.png`, fullPage: await dialog(page).count() === 0 })
   }
 
   async end() {
@@ -212,14 +215,16 @@ export const dialog = (page) => page.getByRole("dialog")
 export const inDialog = (page, name) => dialog(page).getByRole("button", { name })
 export const denied = (scope, permission) => scope.getByText("Permission denied.").filter({ hasText: permission })
 
-// Runs an action that the server rejects, and returns the server's error message, so that tests do not depend on its wording.
+// Runs an action that the server rejects, and returns a pattern of the server's error message, so that tests do not depend on its wording.
+// A dialog can show a label in place of a field's name.
 
 export async function rejection(page, action) {
   // The page's probes for the APIs get errors too.
   const isRejection = (r) => r.status() >= 400 && !r.url().endsWith("/")
   const [response] = await Promise.all([page.waitForResponse(isRejection), action()])
   const { message, error } = await response.json()
-  return message ?? error.message ?? error
+  const parts = (message ?? error.message ?? error).split(/(["'][a-z][^"'\s]*["']|\b[a-z]+[A-Z][\w.]*\w)/)
+  return new RegExp(parts.map((part, i) => (i % 2 ? "(?:“.+”|%)" : "%").replace("%", () => part.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"))).join(""))
 }
 
 // Submits the dialog, and waits until it shows the server's error message.

@@ -220,7 +220,7 @@ export async function scheduled(t) {
   await dialog(page).getByText("Enter a complete date and time.").waitFor()
   await dialog(page).getByLabel("Deliver at").fill(local(due + 3 * 86400_000))
   await inDialog(page, "Send").click()
-  await dialog(page).getByText(/retentionSeconds/).waitFor()
+  await dialog(page).getByText("“Retention”").waitFor()
   await checkViews(t, page, "send")
   await dialog(page).getByLabel("Deliver at").fill(local(due))
   await inDialog(page, "Send").click()

@@ -13,8 +13,8 @@ export async function targets(t) {
     await dialog(page).waitFor({ state: "detached" })
   }
   const rejected = async (action, pattern, what) => {
-    const text = await rejection(page, () => inDialog(page, action).click())
-    await dialog(page).getByText(text).waitFor()
+    await rejection(page, () => inDialog(page, action).click())
+    const text = await dialog(page).locator(".error:not([hidden]), .note.bad").textContent()
     t.ok(pattern.test(text), what, text)
   }
 
@@ -43,7 +43,7 @@ export async function targets(t) {
   await edit()
   await input("Deliver to").selectOption("https")
   await input("Endpoint").fill(url)
-  await rejected("Save", /target\.headers/, "the headers do not follow a new destination")
+  await rejected("Save", /stored headers cannot go/, "the headers do not follow a new destination")
   await input("Keep the stored headers").uncheck()
   await save()
   t.is(await stored(), { kind: "https", url, timeoutSeconds: 5 }, "a URL without headers")

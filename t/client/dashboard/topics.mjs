@@ -40,6 +40,8 @@ async function created(t, page) {
   await page.getByRole("button", { name: "Edit settings" }).click()
   await dialog(page).getByLabel("Message retention").fill("")
   await inDialog(page, "Save").click()
+  await page.getByLabel("Type orders+%41 to confirm").fill("orders+%41")
+  await page.getByRole("button", { name: "Shorten retention" }).click()
   await page.getByText("off (each subscription retains its own messages)").waitFor()
   t.is((await t.pubsub("GET", "/topics/orders%2B%2541")).labels, { team: "sales" }, "changed, and nothing else of it")
 }
