@@ -1,0 +1,194 @@
+// Nothing happens twice, and no secret goes unseen: Back, redrives of jobs that fail again, and rotations.
+
+import { createHmac } from "node:crypto"
+import { createServer } from "node:http"
+
+import { dialog, eventually, inDialog, within } from "./browser.mjs"
+import { deadLetter, holdChange } from "./dialogs.mjs"
+import { send, settle } from "./problems.mjs"
+import { press, visible } from "./triage.mjs"
+
+const heading = (page, name) => page.getByRole("heading", { level: 1, name, exact: true })
+
+export async function navigation(t) {
+  await t.api("POST", "/queues", { name: "jobs", deduplicationWindowSeconds: 60, contentBasedDeduplication: true })
+  await t.api("POST", "/subscriptions", { queueId: "jobs", target: { name: "other" } })
+  const page = await t.inside()
+  const enter = async () => {
+    await page.getByRole("link", { name: "jobs" }).click()
+    await heading(page, "jobs").waitFor()
+  }
+  const leave = async () => {
+    await page.goBack()
+    await heading(page, "Queues").waitFor()
+  }
+
+  await enter()
+  for (const outcome of [/^Message .* stored/, /is a duplicate/]) {
+    await press(page, "Send message")
+    await dialog(page).getByLabel("Body").fill("same")
+    await inDialog(page, "Send").click()
+    t.ok(await t.said(page, outcome), `an idempotency key leaves deduplication by content as it is: ${outcome}`)
+  }
+
+  const edit = await holdChange(page)
+  await press(page, "Edit settings")
+  await dialog(page).getByLabel("Delay (seconds)").fill("5")
+  await inDialog(page, "Save").click()
+  await edit.arrived()
+  await edit.settle(true)
+  await inDialog(page, "Close").waitFor()
+  await dialog(page).getByLabel("Delay (seconds)").fill("0")
+  await inDialog(page, "Save").click()
+  await dialog(page).waitFor({ state: "detached" })
+  t.is((await t.api("GET", "/queues/jobs")).delaySeconds, 0, "a change whose response was lost can be undone in the same form")
+  await page.unrouteAll()
+
+  await press(page, "Purge…")
+  await leave()
+  t.is(await page.locator("dialog[open]").count(), 0, "Back closes a dialog")
+
+  // This form waits for its suggestions before it opens.
+  for (const [what, meanwhile, dialogs] of [["is requested twice opens once", () => press(page, "Edit settings"), 1], ["is late does not open over another page", leave, 0]]) {
+    const held = []
+    await enter()
+    await page.route(/queues\?pageSize=100$/, (route) => held.push(route))
+    await press(page, "Edit settings")
+    await eventually(() => held.length === 1)
+    await meanwhile()
+    await eventually(() => held.length === 1 + dialogs)
+    for (const route of held) {
+      await route.continue()
+      await (await route.request().response()).finished()
+    }
+    await page.unrouteAll()
+    await page.evaluate(() => fetch(location.pathname))        // by then, the page has handled the responses
+    t.is(await page.locator("dialog[open]").count(), dialogs, `a form that ${what}`)
+    if (dialogs) await leave()
+  }
+
+  await enter()
+  const change = await holdChange(page)
+  await press(page, "Rotate secret…")
+  await inDialog(page, "Rotate secret").click()
+  await change.arrived()
+  await leave()
+  await change.settle(false)
+  await inDialog(page, "I have saved it").waitFor()
+  await page.goForward()
+  await heading(page, "jobs").waitFor()
+  t.ok(await inDialog(page, "I have saved it").isVisible(), "Back and Forward do not hide a secret")
+  await inDialog(page, "I have saved it").click()
+
+  // The second click of a double click can come after a fast response.
+  await press(page, "Rotate secret…")
+  await inDialog(page, "Rotate secret").click()
+  await inDialog(page, "I have saved it").hover()
+  await page.mouse.down({ clickCount: 2 })
+  await page.mouse.up({ clickCount: 2 })
+  t.is(await page.locator("dialog[open]").count(), 1, "nor does a double click")
+}
+
+export async function redriveOnce(t) {
+  const total = 1100        // more than the API moves in one request
+  const sent = async (name) => (await t.api("GET", `/queues/${name}`)).totals.sent
+  const create = async (name, kind) => {
+    await t.api("POST", "/queues", { name: `${name}-dead`, kind })
+    await t.api("POST", "/queues", { name, kind, redrivePolicy: { deadLetterQueueId: `${name}-dead`, maxReceiveCount: 1 } })
+  }
+  const start = async (name) => {
+    await t.visit(page, `#/queues/${name}-dead`)
+    await page.getByRole("heading", { level: 1, name: `${name}-dead` }).waitFor()
+    await press(within(page, "Health"), "Redrive…")
+    await inDialog(page, "Redrive").click()
+  }
+  const failingAgain = (name, respond) => async (route) => {
+    const response = await route.fetch()
+    await settle(t, name, "dead-letter", { reason: "still broken" })
+    await respond(route, response)
+  }
+  const page = await t.inside()
+
+  await create("few")
+  await deadLetter(t, "few", 15)
+  const failedAt = Date.now()
+  await create("many")
+  await deadLetter(t, "many", total)
+  await page.route(/redrive$/, failingAgain("many", (route, response) => route.fulfill({ response })))
+  await start("many")
+  t.is([await t.said(page, /moved/), await sent("many")], ["1,100 messages moved.", 2 * total], "a job that fails again is not moved again")
+  await page.unrouteAll()
+
+  await eventually(() => Date.now() > failedAt + 1000)       // timestamps have whole seconds
+  await page.route(/redrive$/, failingAgain("few", (route) => route.abort()), { times: 1 })
+  await start("few")
+  await dialog(page).getByText("15 may have been moved: the request failed.", { exact: true }).waitFor()
+  await inDialog(page, "Redrive").click()
+  t.is([await t.said(page, /moved/), await sent("few"), await visible(t, "few-dead")], ["15 messages moved.", 30, 10], "not even after a lost response")
+
+  await create("ordered", "fifo")
+  for (const id of ["a", "b"]) {
+    await t.api("POST", "/queues/ordered/messages", { body: id, groupId: "g", deduplicationId: id })
+    await settle(t, "ordered", "dead-letter", { reason: "broken" })
+  }
+  await t.api("POST", "/queues/ordered-dead/messages/receive", { maxMessages: 1, visibilityTimeoutSeconds: 3600 })
+  await start("ordered")
+  await inDialog(page, "Close").waitFor()
+  t.is(await dialog(page).getByRole("status").textContent(),
+    "0 messages moved. 1 not moved: in flight or delayed, or behind such a message in a FIFO group. Try again later.", "a group in flight is named as the cause")
+}
+
+export async function secrets(t) {
+  const deliveries = []
+  const hook = createServer((request, response) => {
+    let body = ""
+    request.on("data", (data) => { body += data }).on("end", () => {
+      deliveries.push({ body, signature: request.headers["ezgh-signature"] })
+      response.end()
+    })
+  })
+  await new Promise((done) => { hook.listen(Number(process.env.HOOK_PORT), "127.0.0.1", done) })
+  t.servers.push(hook)
+  await t.api("POST", "/queues", { name: "jobs" })
+  const page = await t.inside("#/queues/jobs")
+  const shown = []
+
+  // The indexes of the shown secrets that sign a delivery, newest first; -1 is one that was never shown.
+  async function signers() {
+    deliveries.length = 0
+    await send(t, "jobs", 1)
+    await eventually(() => deliveries.length)
+    const [time, ...signatures] = deliveries[0].signature.split(",").map((part) => part.split("=")[1])
+    const expected = shown.map((secret) => createHmac("sha256", Buffer.from(secret.slice(6), "base64url")).update(`${time}.${deliveries[0].body}`).digest("hex"))
+    return signatures.map((signature) => expected.indexOf(signature))
+  }
+
+  async function loseResponse(action, then) {
+    const change = await holdChange(page)
+    await inDialog(page, action).click()
+    await change.arrived()
+    await change.settle(true)
+    await inDialog(page, "Close").waitFor()
+    await inDialog(page, then).click()
+    shown.push(await dialog(page).getByLabel("Signing secret", { exact: true }).inputValue())
+    await t.shot(page, `after-${then}`)
+    await inDialog(page, "I have saved it").click()
+  }
+
+  await press(page, "Subscribe an endpoint")
+  await dialog(page).getByLabel("Deliver to").selectOption("location")
+  await dialog(page).getByLabel("Location name").fill("hook")
+  await loseResponse("Subscribe", "Subscribe")
+  t.is(await signers(), [0], "a repeated subscribe shows the secret that signs")
+
+  for (const [then, wanted, what] of [
+    ["Rotate secret", [1, 0], "a repeated rotation rotates once"], ["Close", [2, 1, 0], "an abandoned one still shows its secret"],
+    ["Close", [3, 2, 1, 0], "four secrets are active"], ["Close", [4, 3, 2, 1], "the fourth rotation ends the first, as the dialog says"],
+  ]) {
+    await press(page, "Rotate secret…")
+    await dialog(page).getByText("If this is the fourth rotation within 24 hours, the oldest stops immediately.").waitFor()
+    await loseResponse("Rotate secret", then)
+    await eventually(async () => (await signers())[0] === wanted[0])
+    t.is(await signers(), wanted, what)
+  }
+}
