@@ -31,38 +31,18 @@ async function hasLeft(queueId, { id, time }) {
 }
 
 /**
- * @param {string} queueId
- * @param {string} state
- * @param {number} limit new messages must not keep the scan going
- * @param {(text: string) => void} report
- * @param {() => boolean} isStopped
- */
-async function listMatches(queueId, state, limit, report, isStopped) {
-  const scan = new MessageScan(queueId, { ...NO_FILTER, state })
-  while (!scan.done && scan.found.size < limit && !isStopped()) {
-    report(`Listing messages: ${count(scan.found.size)}.`)
-    await scan.readPage(SEARCH_PAGE, isStopped)
-  }
-  return isStopped() ? [] : [...scan.found.values()].slice(0, limit)
-}
-
-/**
- * With movesAll, this lists the visible messages before it moves the first. Those that fail again return, and must not be moved twice.
  * @param {Selection} selection
- * @param {Question & { hint: string, needsDestination?: boolean, movesAll?: boolean }} options
+ * @param {Question & { hint: string, needsDestination?: boolean }} options
  */
-function confirmMove(selection, { hint, needsDestination, movesAll, ...options }) {
-  const { queue, kind } = selection.queue
+function confirmMove(selection, { hint, needsDestination, ...options }) {
+  const { queue } = selection.queue
   const destination = field("destinationQueueId", "Destination", { hint })
-  /** @type {Set<string | undefined>} moving by id would overtake their messages in flight */
-  let busyGroups = new Set()
 
   const bulk = new BulkRun("moved", async (matches) => {
     const failed = []
     const messageIds = []
     for (const match of matches) {
       if (bulk.uncertain.has(match.id) && await hasLeft(queue, match)) failed.push({ messageId: match.id, error: "message_not_found" })
-      else if (busyGroups.has(match.groupId)) failed.push({ messageId: match.id, error: "message_not_visible" })
       else messageIds.push(match.id)
     }
     if (messageIds.length === 0) return failed
@@ -72,13 +52,13 @@ function confirmMove(selection, { hint, needsDestination, movesAll, ...options }
 
   confirmBulk(selection, bulk, {
     ...options, kind: "first", inside: [options.inside, destination.node],
-    async prepare(report, isStopped) {
-      if (needsDestination && !destination.text) throw invalid("destinationQueueId", "Enter the name of a queue.")
-      if (!movesAll) return
-      if (bulk.total === 0) bulk.choose(await listMatches(queue, "visible", (await get(queueAt(queue))).counts.visible, report, isStopped))
-      if (kind === "fifo") busyGroups = new Set((await listMatches(queue, "inFlight", Infinity, report, isStopped)).map(({ groupId }) => groupId))
-    },
+    validate() { if (needsDestination) requireDestination(destination) },
   })
+}
+
+/** @param {{ text: string }} destination */
+function requireDestination(destination) {
+  if (!destination.text) throw invalid("destinationQueueId", "Enter the name of a queue.")
 }
 
 /** @param {Selection} selection */
@@ -101,20 +81,72 @@ function replayMessages(selection) {
   })
 }
 
+/**
+ * Why messages are still visible after a redrive.
+ * @param {Queue} queue
+ * @param {boolean} hasMoved
+ * @param {boolean} hasDestination
+ */
+function whyNotMoved({ kind, counts }, hasMoved, hasDestination) {
+  if (kind === "fifo" && counts.inFlight) return "a message of their group is in flight. Try again later."
+  if (hasDestination) return "they arrived meanwhile."
+  return hasMoved ? "they arrived meanwhile, or have no source queue and need a destination." : "they have no source queue. Enter a destination."
+}
+
 // queue is the page's own or its dead-letter queue. Live messages move only to a named destination.
 
 function redrive(page, queue) {
   const isLive = !queue.counts.deadLetterSource
-  confirmMove({ queue, matches: [], onRemoved: () => page.again() }, {
-    title: isLive ? `Move the messages of ${queue.name}?` : `Redrive ${queue.name}?`, action: isLive ? "Move messages" : "Redrive",
-    movesAll: true, needsDestination: isLive,
+  const destination = field("destinationQueueId", "Destination", {
     hint: isLive ? "The name of a queue of the same kind." : "Leave empty to return each message to its source queue. "
       + "To move messages that were sent here directly or whose source was deleted, enter a queue of the same kind.",
+  })
+  const status = h("p", { role: "status", class: "number" })
+  let moved = 0
+  let isUncertain = false
+  /** @type {number | undefined} With it, a request leaves the messages that have failed again since the first one. */
+  let until
+
+  async function moveSome() {
+    try {
+      const result = await post(`${queueAt(queue.queue)}/redrive`, { destinationQueueId: destination.text || undefined, until }, { has: "moved" })
+      moved += result.moved
+      until = result.until
+      return result.remaining
+    } catch (error) {
+      isUncertain ||= error.isUncertain
+      throw error
+    }
+  }
+
+  const summary = () => `${isUncertain ? "At least " : ""}${plural(moved, "message")} moved.`
+
+  confirmIn({
+    title: isLive ? `Move the messages of ${queue.name}?` : `Redrive ${queue.name}?`, action: isLive ? "Move messages" : "Redrive",
+    kind: "first", isStoppable: true, ifLost: "The request may have succeeded. A repeat can also move the messages that have failed again since.",
     inside: [
       isLive && note(`${queue.name} is not a dead-letter queue. This moves its own waiting messages, so its consumers will not get them.`
         + (queue.redrivePolicy ? ` Its dead letters are in ${page.deadLetterName}.` : ""), "warn"),
       h("p", {}, queue.counts.visible
         ? `${plural(queue.counts.visible, "visible message")} at the last refresh. They keep their IDs, bodies and attributes, and their receive counts restart.`
-        : "The queue had no visible messages at the last refresh.")],
+        : "The queue had no visible messages at the last refresh."), destination.node, status],
+    async submit(/** @type {() => boolean} */ isStopped) {
+      if (isLive) requireDestination(destination)
+      let remaining
+      try {
+        do {
+          remaining = await withPatience(moveSome, () => isStopped() || !until)       // the first request is not safe to repeat
+          status.textContent = `${summary()} ${count(remaining)} left.`
+        } while (until && !isStopped())
+      } finally {
+        page.again()
+      }
+      if (remaining === 0) return say(summary())
+      if (!until) {
+        status.textContent = `${summary()} ${count(remaining)} not moved: `
+          + whyNotMoved(await get(queueAt(queue.queue)), moved > 0 || isUncertain, Boolean(destination.text))
+      }
+      return false
+    },
   })
 }

@@ -65,7 +65,7 @@ function queueCases(t) {
     deleteMessages: async (name) => ({
       ...await queue(name, {}, 1), card: "Messages", open: "Delete", action: "Delete", repeat: "works", effect: async () => 1 - (await read(name)).counts.visible,
     }),
-    redrive: async (name) => ({ ...await deadLetters(name), card: "Health", open: "Redrive…" }),
+    redrive: async (name) => ({ ...await deadLetters(name), card: "Health", open: "Redrive…", repeat: undefined }),
     redriveMessages: async (name) => ({ ...await deadLetters(name), card: "Messages", open: "Redrive" }),
     async replayMessages(name) {
       await queue(name)

@@ -17,7 +17,7 @@ export async function moves(t) {
   await page.getByRole("button", { name: "Redrive…" }).click()
   await dialog(page).getByText("1,200 visible messages at the last refresh.").waitFor()
   await inDialog(page, "Redrive").click()
-  await dialog(page).getByText("0 messages moved. 1,200 not moved: no source queue. Enter a destination.").waitFor()
+  await dialog(page).getByText("0 messages moved. 1,200 not moved: they have no source queue. Enter a destination.").waitFor()
   t.ok(true, "what was sent here directly stays, and why")
   await dialog(page).getByLabel("Destination").fill("no-such")
   await inDialog(page, "Redrive").click()

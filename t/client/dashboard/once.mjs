@@ -111,20 +111,33 @@ export async function redriveOnce(t) {
 
   await create("few")
   await deadLetter(t, "few", 15)
-  const failedAt = Date.now()
   await create("many")
   await deadLetter(t, "many", total)
   await page.route(/redrive$/, failingAgain("many", (route, response) => route.fulfill({ response })))
   await start("many")
-  t.is([await t.said(page, /moved/), await sent("many")], ["1,100 messages moved.", 2 * total], "a job that fails again is not moved again")
+  await dialog(page).getByText(/^1,100 messages moved\. \d+ not moved: they arrived meanwhile/).waitFor()
+  t.is(await sent("many"), 2 * total, "a job that fails again is not moved again")
+  await inDialog(page, "Close").click()
   await page.unrouteAll()
 
-  await eventually(() => Date.now() > failedAt + 1000)       // timestamps have whole seconds
   await page.route(/redrive$/, failingAgain("few", (route) => route.abort()), { times: 1 })
   await start("few")
+  await dialog(page).getByText("A repeat can also move the messages that have failed again since.").waitFor()
+  t.is(await dialog(page).getByRole("status").textContent(), "", "a lost response is not reported as 0 messages")
+  await inDialog(page, "Repeat anyway").click()
+  t.is(await t.said(page, /moved/), "At least 10 messages moved.", "nor does a repeat claim the whole count")
+
+  await create("some")
+  await deadLetter(t, "some", 15)
+  const failedAt = Date.now()
+  await eventually(() => Date.now() > failedAt + 1000)       // timestamps have whole seconds
+  await t.visit(page, "#/queues/some-dead")
+  await page.route(/redrive$/, failingAgain("some", (route) => route.abort()), { times: 1 })
+  await press(within(page, "Failure reasons"), "Redrive…")
+  await inDialog(page, "Redrive").click()
   await dialog(page).getByText("15 may have been moved: the request failed.", { exact: true }).waitFor()
   await inDialog(page, "Redrive").click()
-  t.is([await t.said(page, /moved/), await sent("few"), await visible(t, "few-dead")], ["15 messages moved.", 30, 10], "not even after a lost response")
+  t.is([await t.said(page, /moved/), await sent("some"), await visible(t, "some-dead")], ["15 messages moved.", 30, 10], "chosen messages move once, even after a lost response")
 
   await create("ordered", "fifo")
   for (const id of ["a", "b"]) {
@@ -135,7 +148,7 @@ export async function redriveOnce(t) {
   await start("ordered")
   await inDialog(page, "Close").waitFor()
   t.is(await dialog(page).getByRole("status").textContent(),
-    "0 messages moved. 1 not moved: in flight or delayed, or behind such a message in a FIFO group. Try again later.", "a group in flight is named as the cause")
+    "0 messages moved. 1 not moved: a message of their group is in flight. Try again later.", "a group in flight is named as the cause")
 }
 
 export async function secrets(t) {
