@@ -3,8 +3,8 @@
 # Random histories of a fair queue against a model: the limit is never exceeded,
 # a slot is held only during a delivery, the least busy group goes first, none starves,
 # retries get half of their group's share, and a receive takes all that it may.  Some
-# histories have a rate limit, pauses or packed messages.  A job key has at most one
-# unreceived message.
+# histories have a rate limit, pauses, push claims or packed messages.  A job key has at
+# most one unreceived message.
 # Priorities are strict, and every finished job has its record.
 # MODEL_HISTORIES sets how many, with consecutive seeds.
 
@@ -17,7 +17,7 @@ use Test::More;
 use NgxQueues::Check;
 use NgxQueues::Functions;
 use NgxQueues::GroupOrder;
-use NgxQueues::Groups qw/send_to send_keyed receive_from settle report_failure group_of
+use NgxQueues::Groups qw/send_to send_keyed receive_from claim_from settle report_failure group_of
                          unpacked priority_of records_of/;
 use NgxQueues::Seed;
 
@@ -252,7 +252,7 @@ sub check_shares {
 }
 
 sub receive {
-    my ($wanted) = @_;
+    my ($wanted, $take) = @_;
 
     my $visible = visible();
     my $deliverable = deliverable($visible);
@@ -260,7 +260,7 @@ sub receive {
     my $allowed = $is_paused ? 0 : $tokens // $wanted;
     my $expected = min($wanted, $allowed, sum0(values %{$deliverable}));
     my $are_all_parked = retries() <= $PARKED_PER_RECEIVE;
-    my @got = receive_from($queue, $wanted, $VISIBILITY);
+    my @got = ($take // \&receive_from)->($queue, $wanted, $VISIBILITY);
 
     push @log, "  got @{[ map { $_->{body} } @got ]}";
     die @got . " received instead of $expected\n"
@@ -409,6 +409,11 @@ my %steps = (
         finish(d => $holder->{body}) if $holder;
     },
     receive => sub { receive(pick(1, 1, 1, 2, 3, 10)) },
+
+    # Push has its own rules for retry policies, rate limits and pauses.
+    push => sub {
+        receive(pick(1, 1, 3, 10), \&claim_from) if !($delay_of_policy || defined $tokens || $is_paused);
+    },
     ack => sub { acknowledge(some_held()) },
     visibility => sub {
         my $visibility = pick(0, 0, 450);
@@ -489,7 +494,7 @@ my %steps = (
     },
 );
 
-my %weights = (send => 20, receive => 45, ack => 8, visibility => 6, fail => 8, postpone => 2,
+my %weights = (send => 20, receive => 37, push => 8, ack => 8, visibility => 6, fail => 8, postpone => 2,
                undo => 2, run_now => 2, pass => 5, redrive => 3, limit => 2,
                lose_turns => 1, lose_slots => 0.5, send_unfair => 1, pause => 3,
                send_keyed => 12, cancel => 2, purge => 0.3);

@@ -12,7 +12,7 @@ use Exporter 'import';
 
 use NgxQueues::Functions;
 
-our @EXPORT_OK = qw/send_to send_keyed receive_from settle report_failure group_of unpacked
+our @EXPORT_OK = qw/send_to send_keyed receive_from claim_from settle report_failure group_of unpacked
                     priority_of records_of/;
 
 our $packs;     # if set, send_to() stores records, whose content is not compressed
@@ -86,6 +86,28 @@ sub receive_from {
 
     return map { +{ id => $_->[0], body => unpacked($_->[1]), count => $_->[3],
                     token => token() } } @messages;
+}
+
+# The same for a push delivery, whose subscription exists only for this claim.
+
+my $claims = 1_000_000;
+
+sub claim_from {
+    my ($queue, $count, $visibility) = @_;
+
+    my $id = sprintf 'k%011d', ++$claims;
+
+    f('subscription_create', "q$queue", $id, uuid($claims), 'https://x.example/', $visibility - 30,
+      $count, 1, 'a', 'S');
+    f('push_sync', 'w', 1000);
+
+    my ($code, undef, undef, @reply) = @{ f('push_claim', $id, 'w', 1, 1, $claims) };
+
+    die "push_claim returns the code $code\n" if $code;
+    f('subscription_delete', "q$id");
+
+    return map { +{ id => $_->[0], body => unpacked($_->[1]), count => $_->[3], token => $claims } }
+           NgxQueues::Functions::messages_of(\@reply);
 }
 
 # Acknowledges the messages, or changes their visibility timeout.
