@@ -106,7 +106,11 @@ subtest 'a runaway producer' => sub {
     like(flood(sub { $send->($job->{receiptHandle}) })->{body}, qr/88%/, "its jobs' sends continue");
     stops_near(0.88, 'they stop');
     others_continue();
-    is($client->post($queue->{queues}, { name => 'more' })->{status}, 503, 'it cannot create a queue');
+
+    my $created = $client->post($queue->{queues}, { name => 'more' });
+
+    like("$created->{status} $created->{body}", qr/^503 .*more memory than is still free/, 'it cannot create a queue');
+    like($client->put('/v1/projects/shop/topics/more', {})->{body}, qr/more memory than is still free/, 'nor a topic');
     is($queue->ack($job), 'ok', 'but it can acknowledge');
     is($queue->get("/messages/$job->{messageId}")->{status}, 200, 'and keeps the finished job');
 

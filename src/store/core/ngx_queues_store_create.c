@@ -14,6 +14,7 @@ typedef struct {
     const ngx_queues_function_t  *get;
     ngx_str_t                     root;
     ngx_str_t                     ref;
+    ngx_str_t                     detail;     /* of the create's error */
 } ngx_queues_store_create_t;
 
 
@@ -37,10 +38,12 @@ ngx_queues_store_create_get_done(void *data, ngx_queues_store_result_t *result)
     if (result->code != NGX_QUEUES_STORE_EXISTS) {
         result->code = NGX_QUEUES_STORE_UNAVAILABLE;
         result->reason = ngx_queues_redis_result_text(NGX_QUEUES_REDIS_OOM);
+        result->detail = create->detail;
         result->full = 1;
     }
 
     create->done(create->data, result);
+    ngx_free(create->detail.data);
     ngx_free(create);
 }
 
@@ -53,6 +56,16 @@ ngx_queues_store_create_done(void *data, ngx_queues_store_result_t *result)
     ngx_queues_store_call_t  *call;
 
     if (result->full) {
+        if (result->detail.len) {
+            create->detail.data = ngx_alloc(result->detail.len, ngx_cycle->log);
+        }
+
+        if (create->detail.data) {
+            create->detail.len = result->detail.len;
+            ngx_memcpy(create->detail.data, result->detail.data,
+                       result->detail.len);
+        }
+
         call = ngx_queues_store_prepare(create->get, &create->root, 0,
                                         ngx_queues_store_create_get_done,
                                         create);
@@ -66,6 +79,7 @@ ngx_queues_store_create_done(void *data, ngx_queues_store_result_t *result)
     }
 
     create->done(create->data, result);
+    ngx_free(create->detail.data);
     ngx_free(create);
 }
 
@@ -91,6 +105,7 @@ ngx_queues_store_invoke_create(const ngx_queues_function_t *function,
     create->done = done;
     create->data = data;
     create->get = get;
+    ngx_str_null(&create->detail);
 
     create->root.len = root->len;
     create->root.data = (u_char *) &create[1];
