@@ -275,7 +275,16 @@ end
 
 local function redrive_fifo(v, p, dest, to_of, now)
     local cutoff, soon = FifoDue.catch_up_fifo(p, now, v.limit)
-    local more = cutoff or (soon and soon <= now)
+    local is_behind = soon and soon <= now
+    local more = cutoff or is_behind
+
+    -- A group whose timeout a later step ends gets that step's time as its turn, and would
+    -- look new.  So the redrive begins only when none is left.
+    if is_behind and v.is_first then
+        v.began = 0
+
+        return true
+    end
 
     while not spent(v) do
         local name, turn = unpack(call('ZRANGEBYSCORE', p.o, dest and '-inf' or OTHERS, '+inf',
@@ -320,22 +329,22 @@ end
 
 -- Moves up to limit messages (at most 100) to the destination, or to their
 -- sources if it is nil.  Those that arrived after the optional time began stay.  Returns
--- how many moved and whether more may follow.
+-- how many moved, whether more may follow, and began, or 0 if it has yet to begin.
 function Redrive.redrive_step(plan, destination, limit, now, began)
     local progress = { limit = max(1, min(limit, 100)), moved = 0, seen = 0,
-                       bytes = 0, began = began or now }
+                       bytes = 0, began = began or now, is_first = not began }
     local redrive = plan.fifo and redrive_fifo or redrive_standard
     local more = redrive(progress, plan, destination,
                          Redrive.redrive_router(plan, destination), now)
 
-    return progress.moved, more
+    return progress.moved, more, progress.began
 end
 
 
 -- redrive: moves visible messages of a dead-letter queue back to the queues that
 -- they came from, where they are new, or to another queue.
 -- destination is a reference, or empty; limit is at most 100.  began is 0, or else that of
--- the first step's reply.  remaining counts the visible messages.
+-- the previous step's reply.  remaining counts the visible messages.
 -- Messages without a source queue stay, in a FIFO queue
 -- with the rest of their group.  Errors: NOQUEUE; NODEST, DESTKIND (a queue of
 -- another kind), DESTSELF.
@@ -349,8 +358,8 @@ Redrive.redrive = Records.with_plan(function(_, args, p)
     end
 
     local now = Context.now()
-    local began = (args.began or 0) > 0 and min(args.began, now) or now
-    local moved, more = Redrive.redrive_step(p, dest, args.limit, now, began)
+    local moved, more, began = Redrive.redrive_step(
+        p, dest, args.limit, now, (args.began or 0) > 0 and min(args.began, now))
 
     return { moved, (Count.counts(p, now)), more and 1 or 0, began }
 end)

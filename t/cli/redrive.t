@@ -15,7 +15,7 @@ use NgxQueues::Server;
 # Each redrive request first asks the endpoint, which can hold it or make it fail.
 
 my $endpoint = NgxQueues::Endpoint->new(plain => 1);
-my $server = NgxQueues::Server->new(locations => <<"END");
+my $server = NgxQueues::Server->new(redis => { clock => 1 }, locations => <<"END");
 location / { queues_api; }
 location ~ /redrive\$ { auth_request /ask; error_page 401 = \@lost; error_page 403 = \@busy; queues_api; }
 location = /ask {
@@ -105,6 +105,14 @@ subtest 'a FIFO group with a letter in flight stays in order' => sub {
     $dead->visibility(0, @held);
     $cli->ok(qw/queues redrive/, $dead->name);
     is(bodies(grep { $_->{groupId} eq 'a' } peek_all($queue)), 'a1 a2 a3', 'later it moves');
+};
+
+subtest 'FIFO letters whose visibility timeout has ended are not new' => sub {
+    my (undef, $dead) = dead_letters('fifo', map { "g${_}x1" } 1 .. 500);
+
+    $dead->drain(visibilityTimeoutSeconds => 600);
+    $server->redis->advance(601);
+    is($cli->ok(qw/queues redrive/, $dead->name)->{err}, "queuectl: 500 messages moved\n", 'all move');
 };
 
 subtest 'a message that was sent to the dead-letter queue stays' => sub {
