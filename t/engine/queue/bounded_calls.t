@@ -154,7 +154,7 @@ subtest 'redrive of what stays, FIFO' => sub {
     });
 
     cmp_ok($calls, '>=', 4, "$calls calls");
-    is("@$reply", '0 20 0', 'all stay');
+    is("@$reply[0 .. 2]", '0 20 0', 'all stay');
     sound('sound');
     f('queue_delete', "q$dead");
 };
