@@ -34,11 +34,23 @@ local function rejection_of(log)
 end
 
 
--- The same for a pop of a registered group.  It needs no room if it has read every partition.
-function NewGroup.check_pop(log, group)
+-- Whether a group has not yet read the named partition, or else any one.
+local function lacks_cursor(log, group, partition)
+    if not partition then
+        return call('HLEN', group.cursors) < log.lanes
+    end
+
+    local number = call('HGET', log.p.lanes, partition)
+
+    return number and not call('HGET', group.cursors, number)
+end
+
+
+-- rejection_of() for a pop of a registered group.  partition is optional.
+function NewGroup.check_pop(log, group, partition)
     Log.numbers(log)
 
-    return log.groups > FEW_GROUPS and call('HLEN', group.cursors) < log.lanes
+    return log.groups > FEW_GROUPS and lacks_cursor(log, group, partition)
            and call('HLEN', log.p.groups) > FEW_GROUPS and rejection_of(log)
 end
 

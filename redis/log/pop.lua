@@ -370,7 +370,7 @@ end
 
 
 -- The group of a pop, which is registered where it is not yet; or nothing
--- and an error.  pinned: the pop names its partition.
+-- and an error.  pinned: the partition that the pop names, if any.
 function Pop.contact(c, t, name, pinned)
     local g = Lane.group_named(t, name)
 
@@ -380,7 +380,7 @@ function Pop.contact(c, t, name, pinned)
 
     LogRepair.repair_group(t, name)
 
-    local rejection = Context.limit and NewGroup.check_pop(t, g)
+    local rejection = Context.limit and NewGroup.check_pop(t, g, pinned)
 
     if rejection then
         return nil, rejection

@@ -55,7 +55,7 @@ local function scan_once(context, pops, first)
     end
 
     if log then
-        group, failure = Pop.contact(scan, log, request[GROUP], partition ~= false)
+        group, failure = Pop.contact(scan, log, request[GROUP], partition)
     end
 
     if not group then

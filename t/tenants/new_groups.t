@@ -91,7 +91,7 @@ while ($groups++ < 80) {
     if ($groups == 7) {
         wait_for {
             $redis->call(HDEL => "$ROOT:u", 'at');
-            pop_as('pod-80', 'orders', partition => 'missing');
+            pop_as('pod-80', 'orders');
             !$redis->call(HEXISTS => "$ROOT:u", 'pass') && $redis->call(HEXISTS => "$ROOT:u", 'at');
         };
 
@@ -152,6 +152,10 @@ subtest 'a group that has not read every partition' => sub {
 
     is(status('pod-79', 'orders', %$_), 429, join ' ', 'a pop with', %$_) for { partition => 'p1' }, { wait => 'true' };
     is($keys->(), $before, 'stores nothing');
+
+    $setup->pop('orders', consumerGroup => 'pod-79', partition => 'p2', autoAck => 'true');
+    $setup->push('orders', { partition => 'p2', payload => 'later' });
+    is(status('pod-79', 'orders', partition => 'p2'), 200, 'but it continues in a partition that it names and has read');
 };
 
 subtest 'a pop by label' => sub {
