@@ -140,14 +140,14 @@ function idempotentPost(path) {
   return (body) => post(path, body, { headers: { "Idempotency-Key": keyOf(body) } })
 }
 
-// Waits out a rate limit or a short outage.
+// Waits out a rate limit or a short outage. If a request must not happen twice, a lost response ends the wait.
 
-async function withPatience(act, stopped) {
+async function withPatience(act, stopped, isIdempotent = true) {
   for (let tries = 0; ; tries++) {
     try {
       return await act()
     } catch (error) {
-      if (!error.passing || error.status === 0 || tries === 5 || stopped()) throw error
+      if (!error.passing || error.status === 0 || tries === 5 || stopped() || (error.isUncertain && !isIdempotent)) throw error
       await new Promise((done) => { setTimeout(done, 1000 * Math.max(error.retryAfter || 1, tries)) })
     }
   }

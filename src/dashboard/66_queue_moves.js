@@ -135,7 +135,7 @@ function redrive(page, queue) {
       let remaining
       try {
         do {
-          remaining = await withPatience(moveSome, () => isStopped() || !until)       // the first request is not safe to repeat
+          remaining = await withPatience(moveSome, isStopped, Boolean(until))       // the first request is not safe to repeat
           status.textContent = `${summary()} ${count(remaining)} left.`
         } while (until && !isStopped())
       } finally {

@@ -7,7 +7,7 @@ import { Browser } from "./dashboard/browser.mjs"
 import { dialogs } from "./dashboard/dialogs.mjs"
 import { defaults, editForms } from "./dashboard/edit_forms.mjs"
 import { errorLabels, expiredToken, failingProxy, losses, views } from "./dashboard/explanations.mjs"
-import { navigation, redriveOnce, secrets } from "./dashboard/once.mjs"
+import { automaticRepeats, navigation, redriveOnce, secrets } from "./dashboard/once.mjs"
 
 const require = createRequire(`${process.env.MODULES}/package.json`)
 const browser = new Browser(require("playwright-core").chromium, require("axe-core").source)
@@ -15,8 +15,9 @@ const browser = new Browser(require("playwright-core").chromium, require("axe-co
 await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
-  const wanted = Object.entries({ editForms, dialogs, defaults, navigation, redriveOnce, secrets, losses, errorLabels, views, expiredToken, failingProxy })
-    .filter(([name]) => !only || only.includes(name))
+  const wanted = Object.entries({
+    editForms, dialogs, defaults, navigation, redriveOnce, automaticRepeats, secrets, losses, errorLabels, views, expiredToken, failingProxy,
+  }).filter(([name]) => !only || only.includes(name))
   await Promise.all([1, 2].map(async () => {
     while (wanted.length) await browser.play(...wanted.shift())
   }))

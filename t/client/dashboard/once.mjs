@@ -205,3 +205,26 @@ export async function secrets(t) {
     t.is(await signers(), wanted, what)
   }
 }
+
+// A bulk action repeats a failed request by itself.
+
+export async function automaticRepeats(t) {
+  const fail = () => settle(t, "jobs", "visibility", { visibilityTimeoutSeconds: 3600, reason: "still broken" })
+  await t.api("POST", "/queues", { name: "jobs" })
+  await send(t, "jobs", 1)
+  await fail()
+  const page = await t.inside("#/queues/jobs?state=retrying")
+
+  for (const open of ["Run now", "Run all now…"]) {
+    await page.route(/run-now$/, async (route) => {
+      await route.fetch()
+      await fail()
+      await route.fulfill({ status: 504 })
+    }, { times: 1 })
+    await within(page, "Messages").getByRole("button", { name: open, exact: true }).first().click()
+    await inDialog(page, "Run now").click()
+    await inDialog(page, "Repeat anyway").waitFor()
+    t.is(await visible(t, "jobs"), 0, `${open} does not run a job again after a gateway timeout`)
+    await inDialog(page, "Close").click()
+  }
+}
