@@ -147,8 +147,10 @@ async function withPatience(act, stopped, isIdempotent = true) {
     try {
       return await act()
     } catch (error) {
-      if (!error.passing || error.status === 0 || tries === 5 || stopped() || (error.isUncertain && !isIdempotent)) throw error
-      await new Promise((done) => { setTimeout(done, 1000 * Math.max(error.retryAfter || 1, tries)) })
+      if (!error.passing || error.status === 0 || tries === 5 || (error.isUncertain && !isIdempotent)) throw error
+      const end = Date.now() + 1000 * Math.max(error.retryAfter || 1, tries)
+      while (Date.now() < end && !stopped()) await new Promise((done) => { setTimeout(done, 100) })
+      if (stopped()) throw error
     }
   }
 }

@@ -20,10 +20,11 @@ function purge(page) {
  * Whether a message has left the queue since it was listed. It keeps its id if it fails again and returns.
  * @param {string} queueId
  * @param {Match} match
+ * @param {() => boolean} isStopped
  */
-async function hasLeft(queueId, { id, time }) {
+async function hasLeft(queueId, { id, time }, isStopped) {
   try {
-    return messageTime(await withPatience(() => get(queueMessageAt(queueId, id), { has: "messageId" }), () => false)) !== time
+    return messageTime(await withPatience(() => get(queueMessageAt(queueId, id), { has: "messageId" }), isStopped)) !== time
   } catch (error) {
     if (error.code !== "message_not_found") throw error
     return true
@@ -38,11 +39,11 @@ function confirmMove(selection, { hint, needsDestination, ...options }) {
   const { queue } = selection.queue
   const destination = field("destinationQueueId", "Destination", { hint })
 
-  const bulk = new BulkRun("moved", async (matches) => {
+  const bulk = new BulkRun("moved", async (matches, isStopped) => {
     const failed = []
     const messageIds = []
     for (const match of matches) {
-      if (bulk.uncertain.has(match.id) && await hasLeft(queue, match)) failed.push({ messageId: match.id, error: "message_not_found" })
+      if (bulk.uncertain.has(match.id) && await hasLeft(queue, match, isStopped)) failed.push({ messageId: match.id, error: "message_not_found" })
       else messageIds.push(match.id)
     }
     if (messageIds.length === 0) return failed

@@ -227,4 +227,12 @@ export async function automaticRepeats(t) {
     t.is(await visible(t, "jobs"), 0, `${open} does not run a job again after a gateway timeout`)
     await inDialog(page, "Close").click()
   }
+
+  await page.route(/run-now$/, (route) =>
+    route.fulfill({ status: 429, headers: { "Retry-After": "3600" }, json: { error: "rate_limited", message: "Slow down." } }), { times: 1 })
+  await press(within(page, "Messages"), "Run all now…")
+  await Promise.all([page.waitForResponse(/run-now$/).then((response) => response.finished()), inDialog(page, "Run now").click()])
+  await inDialog(page, "Stop").click()
+  await dialog(page).getByText("Too many requests.").waitFor()
+  t.is(await visible(t, "jobs"), 0, "Stop ends the wait for a rate limit, and sends nothing more")
 }
