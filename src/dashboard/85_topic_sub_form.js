@@ -12,6 +12,13 @@ async function topicNames() {
   }
 }
 
+// The API would replace 0 by its default.
+
+function nonZero({ number, node }, range) {
+  if (number === 0) throw invalid(node.field.name, `Enter a number from ${range}.`)
+  return number
+}
+
 // what stays what it is
 
 function subIdentity() {
@@ -85,7 +92,7 @@ function deadFields(policy, names) {
   revealWith(topic, attempts)
   const value = () => topic.text
     ? { deadLetterTopic: policy?.deadLetterTopic && idOf(policy.deadLetterTopic) === topic.text ? policy.deadLetterTopic
-        : fullName("topics", topic.text), maxDeliveryAttempts: attempts.number }
+        : fullName("topics", topic.text), maxDeliveryAttempts: nonZero(attempts, "5 to 100") }
     : undefined
   return { node: h("fieldset", { class: "stack" }, h("legend", {}, "Dead letters"), h("div", { class: "fields" }, topic.node, attempts.node)), value }
 }
@@ -121,7 +128,7 @@ async function subFields(sub) {
     values: () => ({
       ...(identity && identity.values()),
       pushConfig: push.value(),
-      ackDeadlineSeconds: deadline.number,
+      ackDeadlineSeconds: nonZero(deadline, "10 to 600"),
       messageRetentionDuration: kept.span(),
       expirationPolicy: unused.span() ? { ttl: unused.span() } : {},
       retainAckedMessages: acked.input.checked || undefined,
