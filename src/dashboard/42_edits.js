@@ -15,13 +15,14 @@ const isRecord = (value) => value !== null && typeof value === "object" && !Arra
 
 /**
  * The APIs replace whole objects, such as labels or a policy. So this applies the user's change to the current one.
+ * If that has been removed meanwhile, the form's own is saved whole: the API would complete a part with its defaults.
  * @type {(before: any, after: any, current: any) => any}
  */
 function rebased(before, after, current) {
   if (isSame(before, after)) return current
-  if (!isRecord(before) || !isRecord(after)) return after
+  if (!isRecord(after) || !isRecord(current) || Array.isArray(before)) return after
   return Object.fromEntries(Object.keys({ ...current, ...before, ...after })
-    .map((name) => [name, rebased(before[name], after[name], current?.[name])]).filter(([, value]) => value !== undefined))
+    .map((name) => [name, rebased(before?.[name], after[name], current[name])]).filter(([, value]) => value !== undefined))
 }
 
 /** @type {(before: Values, after: Values, current: Values) => Values} a setting that after lacks stays as it is */

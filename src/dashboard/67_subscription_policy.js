@@ -98,7 +98,7 @@ function policyFields({ retryPolicy, rateLimit }) {
 
   const readRetryPolicy = () => ({
     delaysSeconds: readDelays(delays.text),
-    pauseOn: numberList(statuses.text, /^(\d{3})$/, "retryPolicy.pauseOn", "Enter HTTP statuses such as 404, 410."),
+    pauseOn: statuses.text ? numberList(statuses.text, /^(\d{3})$/, "retryPolicy.pauseOn", "Enter HTTP statuses such as 404, 410.") : undefined,
     pauseAfterSeconds: pauseAfter.number,
     acknowledgeOn: acknowledgeOn.text
       ? numberList(acknowledgeOn.text, /^(\d{3})$/, "retryPolicy.acknowledgeOn", "Enter HTTP statuses such as 302, 303.") : undefined,

@@ -95,7 +95,7 @@ function topicFields(topic) {
 function editTopic(id, done) {
   const kept = ({ messageRetentionDuration = "0s" }) => secondsOf(messageRetentionDuration)
   return editIn({
-    title: `Settings for ${id}`, read: () => getTopic(id), form: topicFields,
+    title: `Settings for ${id}`, read: () => getTopic(id).then(withLabelMap), form: topicFields,
     async save({ changes, current }) {
       const seconds = kept({ ...current, ...changes })
       if (seconds < kept(current)) await confirmShortening(id, "messageRetentionDuration", deletionText("messages that the topic keeps for replay", seconds))

@@ -41,7 +41,7 @@ function subIdentity() {
 const SENT = [
   ["wrapped", "Wrapped (JSON envelope)"], ["bare", "Unwrapped (data only)"], ["headers", "Unwrapped, metadata in headers"],
 ]
-const NO_WRAPPERS = { bare: {}, headers: { writeMetadata: true } }
+const NO_WRAPPERS = { bare: { writeMetadata: false }, headers: { writeMetadata: true } }
 const sentBy = ({ noWrapper: bare }) => (!bare ? "wrapped" : bare.writeMetadata ? "headers" : "bare")
 
 function pushFields(config) {
@@ -161,7 +161,7 @@ async function confirmSubRetention(id, current, wanted) {
 
 function editSub({ id, changed }) {
   return editIn({
-    title: `Settings for ${id}`, read: () => getSub(id), form: subFields,
+    title: `Settings for ${id}`, read: () => getSub(id).then(withLabelMap), form: subFields,
     async save({ changes, current, before, after }) {
       await confirmSubRetention(id, current, { ...current, ...changes })
       // A push subscription that stays one keeps the members that the form lacks.

@@ -5,7 +5,7 @@ import { createRequire } from "node:module"
 
 import { Browser } from "./dashboard/browser.mjs"
 import { dialogs } from "./dashboard/dialogs.mjs"
-import { defaults, editForms } from "./dashboard/edit_forms.mjs"
+import { defaults, editForms, wholeObjects } from "./dashboard/edit_forms.mjs"
 import { errorLabels, expiredToken, failingProxy, losses, views } from "./dashboard/explanations.mjs"
 import { automaticRepeats, navigation, redriveOnce, secrets } from "./dashboard/once.mjs"
 
@@ -16,7 +16,7 @@ await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
   const wanted = Object.entries({
-    editForms, dialogs, defaults, navigation, redriveOnce, automaticRepeats, secrets, losses, errorLabels, views, expiredToken, failingProxy,
+    editForms, dialogs, wholeObjects, defaults, navigation, redriveOnce, automaticRepeats, secrets, losses, errorLabels, views, expiredToken, failingProxy,
   }).filter(([name]) => !only || only.includes(name))
   await Promise.all([1, 2].map(async () => {
     while (wanted.length) await browser.play(...wanted.shift())

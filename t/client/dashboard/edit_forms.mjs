@@ -295,6 +295,33 @@ export async function editForms(t) {
   }
 }
 
+// The API adds or removes a whole object while its form is open.
+
+export async function wholeObjects(t) {
+  await t.api("POST", "/queues", { name: "jobs", rateLimit: { messages: 5, periodSeconds: 60, burst: 2 } })
+  const path = `/subscriptions/${(await t.api("POST", "/subscriptions", { queueId: "jobs", target: { name: "other" } })).subscription}`
+  await t.pubsub("PUT", "/topics/events", { labels: { team: "a" } })
+  const page = await t.inside()
+  const edit = async (route, button, meanwhile, label, input) => {
+    await t.visit(page, route)
+    await page.reload()
+    await press(page, button)
+    await dialog(page).waitFor()
+    await meanwhile()
+    await enter(page, label, input)
+    return save(page)
+  }
+
+  await edit("#/queues/jobs", "Edit settings", () => t.api("PATCH", "/queues/jobs", { rateLimit: null }), "Rate limit", "7")
+  t.is((await t.api("GET", "/queues/jobs")).rateLimit, { messages: 7, periodSeconds: 60, burst: 2 }, "a removed policy is saved as the form shows it")
+
+  await edit("#/queues/jobs", "Edit…", () => t.api("PATCH", path, { retryPolicy: { delaysSeconds: [5], pauseOn: [410] } }), "Retry delays", "7")
+  t.is((await t.api("GET", path)).retryPolicy, { delaysSeconds: [7], pauseOn: [410] }, "an added policy keeps what the user has left empty")
+
+  await edit("#/topics/events", "Edit settings", () => t.pubsub("PATCH", "/topics/events", { topic: {}, updateMask: "labels" }), "Labels", addPair("Label", "mine", "x"))
+  t.is((await t.pubsub("GET", "/topics/events")).labels, { mine: "x" }, "removed labels do not return")
+}
+
 // A form that the user leaves as it is shows the server's defaults.
 
 export async function defaults(t) {
