@@ -176,8 +176,18 @@ function subscribe(page, draw) {
   }))
 }
 
+// The API replaces all headers and returns no values, so a change cannot be applied to the current ones.
+
+function rejectUnseenHeaders({ headerNames = [] }, seen) {
+  const unseen = headerNames.filter((name) => !seen.includes(name))
+  if (unseen.length) {
+    throw new Refused(409, "conflict", `Saving would remove headers that were added after this form opened: ${unseen.join(", ")}. Cancel, and edit the subscription again.`)
+  }
+}
+
 function editSubscription(queue, draw) {
   const { declared } = queue
+  let shownHeaders
   return editIn({
     title: "Edit subscription", declared: declared?.subscription ? ["target.kind", ...declared.subscriptionSettings ?? []] : [],
     async read() {
@@ -185,9 +195,13 @@ function editSubscription(queue, draw) {
       if (!current) throw new Refused(404, "not_found", "The subscription has been deleted.")
       return current
     },
-    form: subscriptionFields,
+    form(current) {
+      shownHeaders = current.target.headerNames ?? []
+      return subscriptionFields(current)
+    },
     async save({ changes, current, before, after }) {
       if (changes.target) changes.target = changesOf(before.target, after.target, current.target)
+      if (changes.target?.headers) rejectUnseenHeaders(current.target, [...shownHeaders, ...Object.keys(after.target.headers)])
       draw(await call("PATCH", subscriptionAt(current.subscription), changes).catch((error) => {
         if (error.field !== "target.headers" || after.target.headers || !current.target.headerNames) throw error
         throw invalid("keepHeaders", "The stored headers cannot go to another host or location. Clear this, and enter any headers again.")

@@ -320,6 +320,9 @@ export async function wholeObjects(t) {
 
   await edit("#/topics/events", "Edit settings", () => t.pubsub("PATCH", "/topics/events", { topic: {}, updateMask: "labels" }), "Labels", addPair("Label", "mine", "x"))
   t.is((await t.pubsub("GET", "/topics/events")).labels, { mine: "x" }, "removed labels do not return")
+
+  const [outcome] = await edit("#/queues/jobs", "Edit…", () => t.api("PATCH", path, { target: { headers: { Authorization: "x" } } }), "Headers", addPair("Header", "X-Mine", "1"))
+  t.is([/added.*Authorization/.test(outcome), (await t.api("GET", path)).target.headerNames], [true, ["Authorization"]], "headers that the user has not seen are not replaced")
 }
 
 // A form that the user leaves as it is shows the server's defaults.
