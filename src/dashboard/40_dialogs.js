@@ -13,6 +13,7 @@
  * @property {boolean} [isPinned] only its own button closes it
  * @property {boolean} [isStoppable] submit() sends many requests, and checks isStopped() between them
  * @property {boolean} [isIdempotent] a repeat after a lost response does no harm
+ * @property {number} [safeSeconds] for how long that holds; default: for good
  * @property {string} [ifLost] shown after a lost response
  */
 
@@ -27,6 +28,9 @@ function closeDialogs() {
 
 // Chrome lets a second Escape through, even if the cancel event is prevented.
 document.addEventListener("keydown", (event) => { if (event.key === "Escape" && isLocked(topDialog())) event.preventDefault() })
+
+// A reload would lose a request's outcome, or a secret that the user has not saved.
+window.addEventListener("beforeunload", (event) => { if (isLocked(topDialog())) event.preventDefault() })
 
 // A double click presses a button once. Its second click could also hit what the first one has put in that place.
 
@@ -44,7 +48,7 @@ document.addEventListener("click", (event) => {
 
 /** @param {Question} question */
 function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel", ready = true, isPinned = false, isStoppable = false, isIdempotent = false,
-                 ifLost = `The request may have succeeded. ${isIdempotent ? "It is safe to repeat." : "Check that before you repeat it."}` }) {
+                 safeSeconds, ifLost = `The request may have succeeded. ${isIdempotent ? "It is safe to repeat." : "Check that before you repeat it."}` }) {
   const id = newId("dialog")
   const problem = h("div", { class: "stack", "aria-live": "assertive" })
   const go = action && h("button", { type: "submit", class: kind, disabled: !ready }, action)
@@ -59,6 +63,7 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
   let isRunning = false
   let isStopped = false
   let wasLost = false
+  let submittedAt = 0
 
   function stop() { isStopped = true }
 
@@ -82,6 +87,7 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
     event.preventDefault()
     if (!go || go.disabled || isRunning) return
     setRunning(true)
+    submittedAt = Date.now()
     problem.replaceChildren()
     for (const shown of fieldsIn(dialog)) shown.wrong("")
     try {
@@ -100,7 +106,9 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
     if (error.isUncertain) {
       wasLost = true
       cancel = "Close"
-      if (!isIdempotent) go.textContent = "Repeat anyway"
+      const warnOfRepeat = () => { go.textContent = "Repeat anyway" }
+      if (!isIdempotent) warnOfRepeat()
+      else if (safeSeconds) setTimeout(warnOfRepeat, submittedAt + safeSeconds * 1000 - Date.now())
     }
     setRunning(false)
 

@@ -30,7 +30,7 @@ function sendMessage(page) {
   if (key) revealWith(key, ifExists)
 
   askIn({
-    title: `Send a message to ${queue.name}`, action: "Send", isIdempotent: true,
+    title: `Send a message to ${queue.name}`, action: "Send", isIdempotent: true, safeSeconds: dedupWindow || 300,
     ifLost: `The message may have been stored. For ${duration(dedupWindow || 300)}, sending it again unchanged stores no second copy.`,
     inside: [text.node, h("div", { class: "fields" }, name.node, group && group.node, dedup && dedup.node, delay && delay.node, due && due.node,
       key && key.node, ifExists && ifExists.node, priority && priority.node), attributes.node],

@@ -102,7 +102,7 @@ function redrive(page, queue) {
     hint: isLive ? "The name of a queue of the same kind." : "Leave empty to return each message to its source queue. "
       + "To move messages that were sent here directly or whose source was deleted, enter a queue of the same kind.",
   })
-  const status = h("p", { role: "status", class: "number" })
+  const status = h("p", { role: "status", class: "number" }, `${plural(queue.counts.visible, "visible message")} at the last refresh.`)
   let moved = 0
   let isUncertain = false
   /** @type {number | undefined} With it, a request leaves the messages that have failed again since the first one. */
@@ -128,9 +128,7 @@ function redrive(page, queue) {
     inside: [
       isLive && note(`${queue.name} is not a dead-letter queue. This moves its own waiting messages, so its consumers will not get them.`
         + (queue.redrivePolicy ? ` Its dead letters are in ${page.deadLetterName}.` : ""), "warn"),
-      h("p", {}, queue.counts.visible
-        ? `${plural(queue.counts.visible, "visible message")} at the last refresh. They keep their IDs, bodies and attributes, and their receive counts restart.`
-        : "The queue had no visible messages at the last refresh."), destination.node, status],
+      h("p", {}, "Moved messages keep their IDs, bodies and attributes, and their receive counts restart."), destination.node, status],
     async submit(/** @type {() => boolean} */ isStopped) {
       if (isLive) requireDestination(destination)
       let remaining

@@ -217,7 +217,7 @@ function pushMessage(page) {
 
   askIn({
     title: page.name === undefined ? "Push a message" : `Push a message to ${visibleString(page.name)}`, action: "Push",
-    inside: [h("div", { class: "fields" }, queue && queue.node, partition.node, id.node), payload.node], isIdempotent: dedupWindow > 0,
+    inside: [h("div", { class: "fields" }, queue && queue.node, partition.node, id.node), payload.node], isIdempotent: dedupWindow > 0, safeSeconds: dedupWindow,
     ifLost: `The message may have been stored. ${dedupWindow > 0 ? `For ${duration(dedupWindow)}, pushing it again unchanged stores no second copy.`
       : "If the log has no deduplication window, pushing it again stores a second copy."}`,
     async submit() {

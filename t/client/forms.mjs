@@ -7,7 +7,7 @@ import { Browser } from "./dashboard/browser.mjs"
 import { dialogs } from "./dashboard/dialogs.mjs"
 import { defaults, editForms, wholeObjects } from "./dashboard/edit_forms.mjs"
 import { errorLabels, expiredToken, failingProxy, losses, views } from "./dashboard/explanations.mjs"
-import { automaticRepeats, navigation, redriveOnce, secrets } from "./dashboard/once.mjs"
+import { automaticRepeats, lateRepeats, navigation, redriveOnce, secrets } from "./dashboard/once.mjs"
 
 const require = createRequire(`${process.env.MODULES}/package.json`)
 const browser = new Browser(require("playwright-core").chromium, require("axe-core").source)
@@ -16,7 +16,8 @@ await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
   const wanted = Object.entries({
-    editForms, dialogs, wholeObjects, defaults, navigation, redriveOnce, automaticRepeats, secrets, losses, errorLabels, views, expiredToken, failingProxy,
+    editForms, dialogs, wholeObjects, defaults, navigation, redriveOnce, automaticRepeats, lateRepeats, secrets,
+    losses, errorLabels, views, expiredToken, failingProxy,
   }).filter(([name]) => !only || only.includes(name))
   await Promise.all([1, 2].map(async () => {
     while (wanted.length) await browser.play(...wanted.shift())

@@ -123,7 +123,7 @@ export async function redriveOnce(t) {
   await page.route(/redrive$/, failingAgain("few", (route) => route.abort()), { times: 1 })
   await start("few")
   await dialog(page).getByText("A repeat can also move the messages that have failed again since.").waitFor()
-  t.is(await dialog(page).getByRole("status").textContent(), "", "a lost response is not reported as 0 messages")
+  t.is(await dialog(page).getByRole("status").textContent(), "15 visible messages at the last refresh.", "a lost response is not reported as 0 messages")
   await inDialog(page, "Repeat anyway").click()
   t.is(await t.said(page, /moved/), "At least 10 messages moved.", "nor does a repeat claim the whole count")
 
@@ -207,6 +207,23 @@ export async function secrets(t) {
 }
 
 // A bulk action repeats a failed request by itself.
+
+export async function lateRepeats(t) {
+  await t.api("POST", "/queues", { name: "jobs", deduplicationWindowSeconds: 1 })
+  const page = await t.inside("#/queues/jobs")
+  const blocksReload = () => page.evaluate(() => !window.dispatchEvent(new Event("beforeunload", { cancelable: true })))
+  const change = await holdChange(page)
+
+  await press(page, "Send message")
+  await dialog(page).getByLabel("Body", { exact: true }).fill("x")
+  t.is(await blocksReload(), false, "an idle dialog allows a reload")
+  await inDialog(page, "Send").click()
+  await change.arrived()
+  t.is(await blocksReload(), true, "one that waits for a response asks first")
+  await change.settle(true)
+  await inDialog(page, "Repeat anyway").waitFor()
+  t.is(await visible(t, "jobs"), 1, "after the deduplication window, a repeat is not offered as safe")
+}
 
 export async function automaticRepeats(t) {
   const fail = () => settle(t, "jobs", "visibility", { visibilityTimeoutSeconds: 3600, reason: "still broken" })
