@@ -66,7 +66,7 @@ subtest 'each command of the library' => sub {
     my %exists = map { uc $_ => 1 } @{ $admin->call(qw/COMMAND LIST/) };
     my %optional = map { $_ => 1 } qw/INFO MEMORY SCAN SELECT SPUBLISH XINFO/;
     my @commands = grep { $exists{$_} && !$optional{$_} }
-        uniq sort $library =~ /'([A-Z]+)'/g;
+        uniq sort $library =~ /(?<!'XX', )'([A-Z]+)'/g;      # not ZADD's option INCR
 
     cmp_ok(scalar @commands, '>', 35, 'the commands are found');
 

@@ -19,7 +19,7 @@ my (undef, $text) = NgxQueues::Redis::library(folder());
 
 my $line = "{ name = 'extra', default = '7' },";
 
-ok($text =~ s/^(local Settings = .*?^local LIST = .*?)^\}$/$1$line }/ms,
+ok($text =~ s/^(local Settings = (?!require).*?^local LIST = .*?)^\}$/$1$line }/ms,
    'the line is added');
 is($r->call(qw/FUNCTION LOAD/, $text =~ s/$lib/newer/gr), 'newer', 'and loads');
 

@@ -165,6 +165,25 @@ sub is_compatible {
     return is_deeply([differences(@old_and_new, $volatile)], [], $name);
 }
 
+# In a log's list, 0.11.0 does not count the scenario's group "late" as past the messages
+# before its start. This corrects the response that lacks it.
+
+sub count_late_group {
+    my @lists = map { $_->{messages} } @_;
+
+    for my $index (0 .. $#{ $lists[0] }) {
+        my ($old, $new) = sort { $a->{busStatus}{consumedBy} <=> $b->{busStatus}{consumedBy} }
+                          map { $_->[$index] // return } @lists;
+        my $counts = $old->{busStatus};
+
+        next if $counts->{consumedBy} == $new->{busStatus}{consumedBy};
+
+        $old->{status} = 'completed' if ++$counts->{consumedBy} == $counts->{totalGroups} && $old->{status} eq 'pending';
+    }
+
+    return;
+}
+
 # $ignored matches the names of further fields that may differ.
 
 sub check_views {
@@ -195,6 +214,7 @@ sub check_views {
             }
         }
 
+        count_late_group(@pair) if $path =~ m{^/api/v1/messages\?};
         $self->is_compatible(@pair, join('|', qr/AgeSeconds$|ExpiryInSeconds$|timeLag|^rank$/i, $ignored // ()),
                              "$title: GET $path");
     }

@@ -46,8 +46,8 @@ scenario 'fair-groups', since => '0.4.0', store => sub {
     my $fair = queue(fairGroups => \1);
     my $limited = queue(maxInFlightPerGroup => 2);
 
-    # Groups take turns only in a queue with at least 10 unread messages. The
-    # hashes of their names put c before b.
+    # Up to 0.11.0, the first 10 messages join no group. The hashes of their names put c
+    # before a and b.
 
     $fair->send(in_groups(map({ "a$_" } 0 .. 9), qw/b1 b2 c1 c2/));
     $limited->send(in_groups(qw/a1 a2 a3 a4/));
@@ -59,8 +59,11 @@ scenario 'fair-groups', since => '0.4.0', store => sub {
     my ($fair, $limited) = @$note{qw/fair limited/};
     my @all = (@{ $note->{first} }, map { $fair->receive } 1 .. 6);
 
-    is(bodies(@all), 'a0 c1 b1 a1 c2 b2 a2 a3', 'the turns continue');
-    is(join('', map { $_->{attributes}{'ezgh.groupId'} } @all), 'acbacbaa', 'groups');
+    # Stored by 0.11.0 or earlier; stored later; and stored later, but continued by 0.11.0.
+    my @orders = ('a0 c1 b1 a1 c2 b2 a2 a3', 'c1 a0 b1 c2 a1 b2 a2 a3', 'c1 a0 b1 b2 c2 a1 a2 a3');
+
+    ok(scalar(grep { $_ eq bodies(@all) } @orders), 'the turns continue: ' . bodies(@all));
+    is(join('', map { $_->{attributes}{'ezgh.groupId'} } @all), bodies(@all) =~ tr/a-z//cdr, 'groups');
     is($fair->ack(@all), join(' ', ('ok') x 8), 'handles acknowledge');
 
     $limited->send(in_groups(qw/a5 b1/));
