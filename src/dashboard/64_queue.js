@@ -56,7 +56,7 @@ async function queuePage(id) {
 
   function see(now, isEdited = false) {
     const before = page.queue
-    if (isEdited || now.updatedAt !== before.updatedAt || now.counts.deadLetterSource !== before.counts.deadLetterSource) changed(now)
+    if (isEdited || !isSame(shownSettings(now), shownSettings(before))) changed(now)
     page.queue = now
     numbers.replaceChildren(tiles(now))
     totals.textContent = totalsText(now.totals)
@@ -140,6 +140,13 @@ function showSettingsNotes({ queue, subscription }, settings) {
   warning.hidden = text === ""
   settings.querySelector(".ignored").hidden = !subscription?.retryPolicy
 }
+
+/**
+ * What the card shows. updatedAt alone would miss a second change within one second.
+ * @param {Queue & Values} queue
+ */
+const shownSettings = (queue) =>
+  [...SETTINGS.map(([id]) => queue[id]), queue.retryPolicy, queue.rateLimit, queue.redrivePolicy, queue.counts.deadLetterSource, queue.updatedAt]
 
 function settingsCard(page, done) {
   const q = page.queue

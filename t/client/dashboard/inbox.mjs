@@ -63,6 +63,7 @@ async function changeDeclared(t, page) {
     "a change that a reload undoes is no plain success")
 
   await press(page, "Edit…")
+  await dialog(page).waitFor()
   t.is(await warned(), ["Deliver to", "Location name", "Retry delays"], "so have the subscription's declared settings")
   await dialog(page).getByLabel("Max concurrency").fill("5")
   await press(dialog(page), "Save")

@@ -29,9 +29,16 @@ export async function queuePolicy(t) {
 
   await press(settings, "Edit settings")
   await delays.waitFor()
+
+  // As if the change came in the second of the creation.
+  await page.route(/\/queues\/[-\w]+$/, async (route) => {
+    const queue = await (await route.fetch()).json()
+    await route.fulfill({ json: { ...queue, updatedAt: queue.createdAt } })
+  })
   await t.api("PATCH", "/queues/jobs", { retryPolicy: { delaysSeconds: [7] } })
   t.is(await save(), { delaysSeconds: [7] }, "an unchanged field does not overwrite a concurrent change")
   await settings.getByText("7s", { exact: true }).waitFor()
+  await page.unrouteAll({ behavior: "wait" })
   await press(settings, "Edit settings")
   await delays.fill("")
   t.is(await save(), null, "an empty field removes the policy")
