@@ -71,6 +71,10 @@ local function check(root, limit, cost, share)
 
     local is_large, measured = Quota.exceeds(root, limit, free, 0)
 
+    if is_large and Memory.collect_garbage() then
+        return check(root, limit, cost, share)
+    end
+
     return is_large and DefaultLimit.rejection(share, Quota.advice(root, measured)), free
 end
 

@@ -36,6 +36,7 @@ local find, floor, max, min = string.find, math.floor, math.max, math.min
 local ROUNDING = 1.25           -- worst case of the allocator's size classes
 local UNPROVEN_PART = 0.1       -- of Shares.CACHE
 local POLICY_LIFETIME = 5000    -- ms for which a reading of the policy is used
+local COLLECT_PAUSE = 1000      -- ms between garbage collections
 local MAX_LISTED = 1000         -- projects in the reply of check_projects
 
 Memory.SMALL_WRITE = 1048576    -- bytes that are not worth an INFO
@@ -53,7 +54,7 @@ local SHARE_USED = ' It has a volatile-* maxmemory-policy, and projects displace
 -- and nil without INFO.
 local cache_share
 local is_in_reserve             -- with a cache share: Redis is above Shares.RESERVE
-local policy_read_at = 0
+local policy_read_at, collected_at = 0, 0
 local evicted_at = 0            -- when evictions were last confirmed
 
 
@@ -98,6 +99,20 @@ function Memory.refresh()
 
     policy_read_at = Context.now()
     read_policy(is_known and is_allowed and try('INFO', 'memory'))
+end
+
+
+-- Newer servers count Lua's garbage as used memory, so this precedes a rejection.  Returns
+-- whether it has run.
+function Memory.collect_garbage()
+    if math.abs(Context.now() - collected_at) < COLLECT_PAUSE then
+        return false
+    end
+
+    collected_at = Context.now()
+    collectgarbage()
+
+    return true
 end
 
 

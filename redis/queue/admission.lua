@@ -11,12 +11,11 @@ local abs, max, min = math.abs, math.max, math.min
 
 local READING_LIFETIME = 100    -- ms for which a reading of free memory is used
 local BURST = 16                -- sends per reading that make a burst
-local COLLECT_PAUSE = 1000      -- ms between garbage collections
 local BODY_OVERHEAD = 128       -- bytes
 local INDEXED_OVERHEAD = 384    -- the same, with a delay or in a FIFO queue
 local FIFO_OVERHEAD = 800       -- bytes that a project is charged per message
 
-local credit, read_at, collected_at = 0, 0, 0
+local credit, read_at = 0, 0
 local calls = 0                 -- since the last reading
 local reader                    -- see Memory.is_other_project()
 
@@ -129,10 +128,8 @@ local function read_credit(bytes)
 
     reader = project
 
-    -- Newer servers count Lua's garbage as used memory.
-    if bytes > free and abs(now - collected_at) >= COLLECT_PAUSE then
-        collectgarbage()
-        free, collected_at = Memory.free_memory(Shares.RESERVE), now
+    if bytes > free and Memory.collect_garbage() then
+        free = Memory.free_memory(Shares.RESERVE)
     end
 
     credit, read_at, calls = min(free, bytes + Memory.SMALL_WRITE), now, 0

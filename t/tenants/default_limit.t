@@ -15,7 +15,7 @@ use NgxQueues::RedisMemory qw/collect_garbage used_memory/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
-my $MAXMEMORY = 16 << 20;
+my $MAXMEMORY = 24 << 20;
 my $BODY = random_text(100_000);
 my $MESSAGE = qq({"body":"$BODY"});
 
@@ -54,14 +54,15 @@ sub stops_near {
 sub flood {
     my ($request) = @_;
 
-    my $response;
-
-    for (1 .. 2) {
+    for (1 .. 1000) {
         collect_garbage($redis);
-        do { $response = $request->() } while outcome($response) =~ /^20[0-2]/ && ++$serial < 100_000;
+
+        my $response = $request->();
+
+        return $response if outcome($response) !~ /^20[0-2]/;
     }
 
-    return $response;
+    die "the flood does not stop\n";
 }
 
 sub others_continue {
@@ -75,13 +76,13 @@ sub fill_to {
     my ($share, $queue) = @_;
 
     while ((my $missing = $share - used()) > 0) {
-        expect($queue->post('/messages', $MESSAGE), 201) for 0 .. $missing * $MAXMEMORY / 2 / length $BODY;
+        expect($queue->post('/messages', $MESSAGE), 201) for 0 .. $missing * $MAXMEMORY / 4 / length $BODY;
     }
 
     return;
 }
 
-sub await_room { return wait_for { used() < 0.4 } }
+sub await_room { return wait_for { used() < 0.5 } }
 
 sub shop_queue { return NgxQueues::Queue->new($server, project => 'acme/shop', @_) }
 
@@ -124,17 +125,19 @@ subtest 'a runaway producer' => sub {
 
 for my $inbox (qw/inbox ordered/) {
     subtest "a flood on the public queue $inbox" => sub {
-        my $jobs = shop_queue();
+        my ($jobs, $requests) = (shop_queue(), 0);
 
-        is(outcome(flood(sub { $client->post("/$inbox", $serial . $BODY) })), 'spooled', 'goes to the spool');
+        fill_to(0.72, $jobs);
+        is(outcome(flood(sub { $client->post("/$inbox", ++$requests . $BODY) })), 'spooled', 'goes to the spool');
         stops_near(0.8, 'it stops');
         is($jobs->post('/messages', $MESSAGE)->{status}, 201, "its own project's sends continue");
         others_continue();
 
         my $queue = NgxQueues::Queue->existing($server, 'acme/shop', $inbox);
 
+        $client->delete($jobs->path);
+        ok(wait_for(sub { $queue->counts eq "$requests 0 0" }), 'the spooled request arrives when there is room');
         $queue->post('/purge');
-        ok(wait_for(sub { $queue->counts eq '2 0 0' }), 'the spooled requests arrive when there is room');
         await_room();
     };
 }
@@ -162,7 +165,7 @@ subtest 'consumer groups that exist before their partitions' => sub {
 
     my $ballast = shop_queue();
 
-    fill_to(0.8, $ballast);
+    fill_to(0.78, $ballast);
 
     my $response = flood(sub {
         my $popped = $pop->('g' . ($group + 1));
@@ -191,6 +194,7 @@ subtest 'the rule does not apply' => sub {
     $client->delete($own->path);
     await_room();
 
+    fill_to(0.78, $queue);
     flood(sub { $queue->post('/messages', $MESSAGE) });
     $redis->call(qw/CONFIG SET maxmemory-policy volatile-lru/);
     is($queue->post('/messages', $MESSAGE)->{status}, 201, "under a volatile policy: send $_") for 1 .. 5;
