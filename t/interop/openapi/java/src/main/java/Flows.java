@@ -106,7 +106,7 @@ public final class Flows {
     }
 
     private static UUID send(SendRequest request) throws ApiException {
-        return api.sendMessages(ORG, project, "jobs", request, null, null, null, null)
+        return api.sendMessages(ORG, project, "jobs", request, null, null, null, null, null)
             .getMessages().get(0).getMessageId();
     }
 
