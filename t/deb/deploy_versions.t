@@ -113,7 +113,7 @@ subtest 'an installation of the last release' => sub {
     my $before = $machine->sh("$CHECKSUMS; $REDIS_PROCESS");
 
     $machine->bring;
-    $machine->sh(block('docs/upgrading.md', qr/^service nginx upgrade/m));
+    $machine->sh(block('docs/upgrading.md', qr/service nginx upgrade/));
     is($machine->sh("$CHECKSUMS; $REDIS_PROCESS"), $before, 'the upgrade changes no configuration');
     has_backups($machine, 'and keeps the backups');
 

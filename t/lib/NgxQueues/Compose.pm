@@ -19,7 +19,7 @@ use NgxQueues::Image qw/output/;
 use NgxQueues::Process qw/children reap spawn slurp temp_dir/;
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/check_out run attempt follow secret client compose_dir $PAGE $QUEUES/;
+our @EXPORT_OK = qw/check_out run start attempt follow secret client compose_dir $PAGE $QUEUES/;
 our $PAGE = 'docs/install/docker.md';
 our $QUEUES = '/v1/organizations/acme/projects/shop/queues';
 
@@ -49,14 +49,22 @@ cd "\$1" && $archive | tar -x -C "\$2"
 END
 }
 
+# Returns the process id of the script, which writes the files "output" and "errors" in $out.
+
+sub start {
+    my ($out, $script, @arguments) = @_;
+
+    return spawn({ out => "$out/output", env => { HOME => $home, no_proxy => '*' } },
+        'env', '-C', compose_dir(), 'bash', '-ec', "exec 2>$out/errors\n$script", 'bash', @arguments);
+}
+
 # Returns the script's wait status, standard output and standard error.
 
 sub attempt {
     my ($script, @arguments) = @_;
 
     my $out = temp_dir();
-    my $status = reap(spawn({ out => "$out/output", env => { HOME => $home, no_proxy => '*' } },
-        'env', '-C', compose_dir(), 'bash', '-ec', "exec 2>$out/errors\n$script", 'bash', @arguments), 1200);
+    my $status = reap(start($out, $script, @arguments), 1200);
 
     return ($status // -1, slurp("$out/output"), slurp("$out/errors"));
 }

@@ -16,8 +16,9 @@ package NgxQueues::Traffic;
 # what it gets is acknowledged. A problem is: a message that was answered with
 # 201 and never came; one that came after its acknowledgement was answered ok;
 # one that nobody sent; an answer that is neither success nor 503. cut => 1
-# says that connections may be closed without an answer. at => [clients] are
-# used in turn instead of that of the queue.
+# says that connections may be closed without an answer, and restarts => 1 also
+# that they may be refused. at => [clients] are used in turn instead of that of
+# the queue.
 #
 # The queue's visibility timeout should be a second or two: so long does a
 # message stay away whose receive got no answer.
@@ -39,6 +40,8 @@ sub new {
         id => 't' . ++$serial, n => 0, slots => [], answers => {}, sent => {},
         stored => {}, got => {}, over => {}, problems => [],
     }, $class;
+
+    $self->{cut} ||= $self->{restarts};
 
     push @{ $self->{slots} }, { kind => 'send' } for 1 .. $self->{senders};
     push @{ $self->{slots} }, { kind => 'receive' }
@@ -80,6 +83,15 @@ sub start {
     }
 
     return 1;
+}
+
+sub try_start {
+    my ($self, $slot) = @_;
+
+    return if eval { $self->start($slot); 1 };
+    die $@ if !$self->{restarts} || $@ !~ /^connect to /;
+
+    return $slot->{pause} = time + 0.02;
 }
 
 sub done {
@@ -136,7 +148,7 @@ sub step {
     for my $slot (@{ $self->{slots} }) {
         $self->done($slot) if $slot->{h} && $slot->{h}{done};
 
-        $self->start($slot)
+        $self->try_start($slot)
             if !$slot->{h} && ($slot->{pause} // 0) <= $now;
 
         push @running, $slot->{h} if $slot->{h};

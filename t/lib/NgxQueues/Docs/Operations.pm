@@ -10,6 +10,8 @@ my @elsewhere = (
     (map { ['docs/deploy.md', $_, qr/./, 't/deb/deploy.t'] } qw/sh nginx yaml/),
     ['docs/install/install.md', 'sh', qr/./, 't/deb/packages.t'],
     ['docs/upgrading.md', 'sh', qr/^apt-get install/, 't/deb/packages.t'],
+    ['docs/upgrading.md', 'sh', qr/^(?:queuectl doctor|git grep)/m, 't/compat/upgrade_outputs.t'],
+    ['docs/upgrading.md', 'sh', qr/^docker compose/, 't/deb/image_upgrade_traffic.t'],
     ['docs/upgrading.md', 'sh', qr/"\$(?:NEW|OLD)"/, 't/compat/secret_file.t'],
     (map { ['docs/install/docker.md', $_, qr/^services:|source=test/, 't/deb/image_networks.t'] } qw/sh yaml/),
     ['docs/install/docker.md', 'sh', qr/in_volumes/, 't/deb/image_data.t'],

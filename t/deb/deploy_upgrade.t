@@ -1,0 +1,76 @@
+#!/usr/bin/perl
+
+# A server that follows the last release's docs/deploy.md is upgraded under traffic, with only
+# the two commands of docs/upgrading.md. No request fails, and no job or webhook is lost.
+
+use strict;
+use warnings;
+
+use Test::More;
+
+use NgxQueues::ContainerDeployment;
+use NgxQueues::Docs 'block';
+use NgxQueues::Docs::Upgrade 'node_commands';
+use NgxQueues::Version 'current_version';
+
+my $machine = NgxQueues::ContainerDeployment->new(source => 'build/release', packages => 'build/deb-release');
+
+$machine->follow;
+
+# The guide's target gets only stored requests, so that row does not apply.
+
+is($machine->sh(node_commands()), "unwrap\n", 'no step applies');
+
+my ($webhook) = $machine->step(qr/^webhook\(\)/) =~ /\A(.*?^\}\n)/ms;
+my $first = $machine->webhooks;
+
+$webhook =~ s/'\{"type": "test"\}'/\$2/ or die "the guide's webhook has another body\n";
+
+$machine->sh(<<"END");
+cat >traffic <<'TRAFFIC'
+$webhook
+while [ ! -e stop ]; do
+    n=\$((n + 1))
+    webhook "\$(cat /etc/nginx/stripe.secret)" \$n >>webhooks
+    curl -sS -w ' %{http_code}\\n' -H "Authorization: Bearer \$(cat /etc/shop-app.key)" \\
+        $NgxQueues::Deployment::SITE$NgxQueues::Deployment::JOBS/messages >>jobs \\
+        --json '{"attributes": {"job.name": "welcome"}, "body": "{\\"user_id\\": '\$n'}"}'
+done
+TRAFFIC
+touch webhooks jobs
+systemd-run --unit traffic --same-dir bash traffic
+END
+
+sub confirms_sends {
+    my ($name) = @_;
+
+    my $goal = $machine->sh('wc -l <jobs') + 30;
+
+    return $machine->eventually("sed -n ${goal}p jobs", qr/ 201$/, "$name confirms sends");
+}
+
+confirms_sends('the release');
+$machine->bring;
+$machine->sh(block('docs/upgrading.md', qr/service nginx upgrade/));
+$machine->eventually('curl -sS http://127.0.0.1:8080/metrics', qr/version="\Q${\ current_version()}\E"/, 'the new version runs');
+confirms_sends('it');
+
+$machine->sh('touch stop');
+$machine->eventually('systemctl is-active traffic', qr/^inactive$/, 'the traffic ends');
+$machine->drain;
+
+my @jobs = split /\n/, $machine->sh('cat jobs');
+my @webhooks = $machine->webhooks;
+
+is($machine->sh(q{grep -hv ' 20[01]$' webhooks jobs || true}), '', 'no request has failed');
+is_deeply([ sort { $a <=> $b } splice @webhooks, $first ], [ 1 .. @jobs ], 'each webhook has arrived once');
+$machine->has_valid_signatures;
+
+my @ids = map { /"messageId":"([^"]+)"/ } @jobs;
+
+is($machine->sh(qq{for id in @ids; do queuectl messages get jobs \$id --json | grep -o 'Welcome, user [0-9]*'; done}),
+   join('', map { "Welcome, user $_\n" } 1 .. @jobs), "the release's worker has finished each job");
+is($machine->sh('queuectl doctor'), "No problems found.\n", 'doctor finds no problem');
+note(scalar @jobs, ' of each');
+
+done_testing;
