@@ -525,6 +525,8 @@ ngx_queues_conf_follow_names(ngx_conf_t *cf, ngx_queues_conf_redis_t *redis)
         return NGX_ERROR;
     }
 
+    /* workers ask for IPv6 addresses unless all hosts have only IPv4 ones */
+
     ipv6 = 0;
 
     for (i = 0; i < redis->nseeds; i++) {

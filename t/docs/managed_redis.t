@@ -20,6 +20,8 @@ my $PASSWORD = 'PASSWORD';
 my @VOLATILE = (policy => 'volatile-lru');
 
 # "missing" commands are unknown to the server, and "denied" ones get NOPERM.
+# t/redis imitates the other traits: ElastiCache's failover by DNS, its tokens and
+# Azure's, Memorystore's private CA, and Azure's nodes that are announced by IP address.
 
 my %SERVICES = (
     'Amazon ElastiCache'  => { missing => ['CONFIG'], @VOLATILE },

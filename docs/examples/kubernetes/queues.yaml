@@ -45,7 +45,7 @@ spec:
     metadata:
       labels: { app: queues }
     spec:
-      terminationGracePeriodSeconds: 75     # preStop, and then 70 for deliveries
+      terminationGracePeriodSeconds: 75     # preStop, and then 70 for deliveries; the default 30 would interrupt them
       automountServiceAccountToken: false
       affinity:
         podAffinity:                        # a ReadWriteOnce volume is on one node
@@ -94,7 +94,7 @@ spec:
             - { name: secrets, mountPath: /etc/queues, readOnly: true }
             - { name: conf, mountPath: /etc/nginx/conf.d, readOnly: true }
             - { name: backlog, mountPath: /var/lib/nginx/queues }
-            - { name: tmp, mountPath: /tmp }
+            - { name: tmp, mountPath: /tmp }    # the generated configuration and large request bodies
       volumes:
         - { name: secrets, secret: { secretName: broker } }
         - { name: conf, configMap: { name: queues } }
@@ -166,8 +166,9 @@ spec:
     - type: aws-sqs-queue
       authenticationRef: { name: queues }
       metadata:
+        # With the namespace, because KEDA runs in another. Without this line, it contacts AWS.
         awsEndpoint: http://queues.queues.svc:9324
-        awsRegion: us-east-1
+        awsRegion: us-east-1                # required, but any region works
         queueURL: orders
         queueLength: "10"                   # messages per worker
         scaleOnInFlight: "false"            # jobs that wait for a retry are in flight too

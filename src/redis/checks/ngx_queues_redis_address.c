@@ -3,7 +3,8 @@
  * In standalone mode, a failover moves the host name.  These checks report a
  * name that workers cannot follow, and one that has moved while the old server
  * still runs.  The worker does not reconnect, because some services rotate
- * their answers, unless it connected after a failed lookup.
+ * their answers, unless it connected after a failed lookup.  Then it repeats
+ * the lookup with each inspection, and disconnects if the name has moved.
  */
 
 #include "ngx_queues_redis_inspect.h"

@@ -364,6 +364,11 @@ ngx_queues_redis_safety_admit(ngx_queues_redis_shard_t *shard,
 }
 
 
+/*
+ * Every shard that responds must pass once.  queues_zone remembers that, so a
+ * later failure does not affect the health check, even after a reload.
+ */
+
 ngx_int_t
 ngx_queues_redis_passed(void)
 {

@@ -40,6 +40,15 @@
  * The default differs from "all" in two ways.  It has no minimum of one
  * replica.  And if fencing is off or too few sentinels are listed, the listed
  * witnesses release a missing replica, which "all" keeps counting.
+ *
+ * In a cluster, a missing replica pauses sends for a few seconds longer than
+ * node_timeout, or than 1.5 node timeouts if it hangs or is cut off, or if INFO
+ * is denied.  That includes a replica that loads a copy after it was in sync.
+ *
+ * A replica's first copy normally delays no send, and standalone mode can take
+ * 5 s to notice that it has caught up.  But an idle primary's first replica
+ * counts immediately, because both offsets are 0.  That can pause sends for
+ * 4.6 s with one 503, or in a cluster that denies INFO, as long as for a hang.
  */
 
 #ifndef _NGX_QUEUES_REDIS_VERDICT_H_INCLUDED_
@@ -102,7 +111,10 @@ typedef struct {
 } ngx_queues_redis_verdict_t;
 
 
-/* The primary does not list its replicas. */
+/*
+ * The primary does not list its replicas.  In standalone mode, the default then
+ * waits for none, so a failover loses the sends that were not yet replicated.
+ */
 #define ngx_queues_redis_is_blind(verdict)                                    \
     ((verdict)->no_info && (verdict)->no_role)
 
