@@ -28,6 +28,8 @@ my $key = secret('key');
 my $client = client($key);
 
 subtest 'the logs' => sub {
+    unlike(run('docker compose logs setup'), qr/qk_/, 'the first start logs no API key');
+
     run('docker compose exec queues sh -c "$1"', 'head -c 120M /dev/urandom | base64 -w 4000 >/proc/1/fd/1');
 
     my $kept = run('docker logs second-queues-1 | wc -c');
