@@ -7,7 +7,7 @@ local Agreement = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local abs, find = math.abs, string.find
 
--- in ms; a node reports every 5 s
+-- in ms; a node reports every 5 s, so a stopped one can count for 20 s
 local OVERDUE = 6000
 local STOPPED = 15000
 
@@ -42,7 +42,8 @@ end
 
 -- settings_compare: records the caller's settings, and returns those in which another
 -- node disagrees, each with one such node.  Two nodes that have a setting agree if each
--- accepts the id that the other uses, which can be empty.
+-- accepts the id that the other uses, which can be empty.  So they agree throughout a
+-- correct rotation of the secret.
 --
 -- A node counts once it has reported after the caller got its settings.  Otherwise it may
 -- have stopped or changed first, as in a quick rotation.  While such a report is

@@ -84,6 +84,8 @@ local function add_earlier_attempts(attempts, plan, queue)
 end
 
 
+-- The attempts of the current minute.  If there are fewer than ENOUGH_ATTEMPTS, it adds up to
+-- five earlier minutes.  While failed jobs wait for a retry, older attempts count too.
 local function latest_attempts(plan, queue, since_sample, samples)
     local attempts = { failed = 0, total = 0, dead_lettered = 0,
                        is_unsampled = not samples[1] }

@@ -11,7 +11,11 @@
 --     unsampled  With "queues_history off".  A rule returns this as a third value.
 --
 -- A minor problem keeps its severity, because alert rules read both.  The tools and the
--- example rules treat it as one level lower.
+-- example rules treat it as one level lower.  These are minor:
+--
+--     jobs_failing  If the queue's only job caused all the attempts
+--     old_backlog   While it drains at its rate limit, and will end within the retention
+--     full          If the retry policy has paused the queue's subscription to a URL
 
 local Rules = ...
 local Limits, Waits = require('queue.limits'), require('retries.waits')
@@ -158,6 +162,10 @@ local function is_one_job(queue)
 end
 
 
+-- Counts the jobs in a sample that have failed REPEATED_FAILURES times.  Once the queue's
+-- oldest job is LASTING old, one is enough, also while it runs again.  It must then be a
+-- schedule's last run, or the history must show no success since that oldest job was sent,
+-- or for 3 hours.
 local function retries_failing(queue)
     local is_lasting = queue.oldest_age >= LASTING and queue.failed_attempts > 0
 

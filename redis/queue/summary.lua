@@ -3,7 +3,9 @@
 -- A search summarizes the entries that it reads, in blocks.  A block is a range of
 -- stream ids, { first, stop, marks }, that excludes stop.  marks has four bytes of
 -- the original id of each moved message in it.  Later searches read only the blocks
--- with their mark, and the gaps between blocks.  Blocks are only in Lua's memory.
+-- with their mark, and the gaps between blocks.  Blocks are only in Lua's memory.  They
+-- cover up to a million messages of all queues, or fewer if maxmemory is below 320 MB.
+-- By calculation, that takes up to 8 MB, and at most 2.5% of maxmemory.
 --
 -- A block ends at or before an entry, so its range can only lose entries.  That
 -- holds only within one history of the queue.  A restore brings deleted entries back,

@@ -47,6 +47,11 @@ ngx_queues_series_succeed(ngx_queues_series_t *series, time_t now)
 }
 
 
+/*
+ * A series is failing after three failures in a row, or if at least five and
+ * 25% of its latest 64 requests failed.  Ten successes in a row end that.
+ */
+
 ngx_queues_series_state_e
 ngx_queues_series_state(const ngx_queues_series_t *series, time_t now)
 {
