@@ -50,7 +50,7 @@ my ($packages) = $results =~ /^## The packages\n(.*?)^#/ms;
 my ($node, $adapter, $python) = split /the module `|the Python package/, $packages;
 my ($node_cpu) = split /^Memory:/m, $node;
 my ($rabbitmq_cpu) = $page =~ /^\| CPU per message.*\n((?:\|.*\n)+)/m;
-my ($webhook_cpu) = $page =~ /^\| \*\*CPU per delivered event.*\n((?:\| [^*].*\n)+)/m;
+my ($webhook_cpu) = $page =~ /^\| CPU per delivered event.*\n((?:\|.*\n)+)/m;
 
 # Our CPU time per webhook, divided by that of the peer that takes less
 
@@ -78,7 +78,7 @@ sub nats_ratio {
     return $own / $nats;
 }
 
-sub rabbitmq_ratios { return map { tr/*//dr } column($rabbitmq_cpu, $_[0], 3) }
+sub rabbitmq_ratios { return column($rabbitmq_cpu, $_[0], 3) }
 
 sub readme_ratio {
     my ($ratio) = @_;
@@ -130,7 +130,7 @@ my @shares = map { 100 * $_ } @webhooks;
 is_deeply([ $page =~ /Signed push takes (\d+)% to (\d+)%/ ], [ map { rounded($_) } min(@shares), max(@shares) ],
           'beside webhook servers');
 
-# The lowest and highest ratio of each column, with losses in bold
+# The lowest and highest ratio of each column
 
 sub ranges {
     my ($tables, $name, @columns) = @_;
@@ -138,7 +138,7 @@ sub ranges {
     return map {
         my @ratios = column($tables, $name, $_);
 
-        join ' to ', map { $_ > 1 ? '**' . rounded($_) . '**' : rounded($_) } uniq min(@ratios), max(@ratios);
+        join ' to ', map { rounded($_) } uniq min(@ratios), max(@ratios);
     } @columns;
 }
 
