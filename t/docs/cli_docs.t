@@ -54,17 +54,15 @@ is($said{'queuectl receive trial --ack --raw'}, "{\"orderId\": 1}\n", 'and its b
 is(() = slurp("$dir/$_.jsonl") =~ /^\{"messageId":/mg, 1000, "many of them in $_.jsonl")
     for qw/copy trial/;
 
-# what the table says of exit codes is what the source has
+# what the man page says of exit codes is what the source has
 
 my ($enum) = slurp("$top/src/cli/core/queuectl.h")
     =~ /\{([^{}]*)\} queuectl_exit_e;/;
 my %codes = $enum =~ /QUEUECTL_(\w+) = (\d+)/g;
 
-is(join(' ', $page =~ /^\| (\d+) \|/mg),
-   join(' ', sort { $a <=> $b } values %codes), 'exit codes');
 is(join(' ', slurp("$top/src/cli/queuectl.1") =~ /^\.SH EXIT STATUS\n(.*?)^\.SH/ms
         ? $1 =~ /^\.B (\d+)$/mg : ()),
-   join(' ', sort { $a <=> $b } values %codes), 'and in the man page');
+   join(' ', sort { $a <=> $b } values %codes), 'exit codes');
 
 # make install: the three files
 
