@@ -7,6 +7,9 @@
  *
  * That takes up to one pass over the registry.  Until then, the worker that has
  * stored a change runs the project too.
+ *
+ * If thousands of runs are due in the same second, the last ones can be a few
+ * seconds late.
  */
 
 #include "ngx_queues_api_schedules.h"

@@ -1,8 +1,8 @@
 #!/usr/bin/perl
 
 # Random sends, replacements and cancels in a queue with groups and priorities, against
-# the order in docs/jobs/ordering.md.  MODEL_HISTORIES sets how many histories run, with
-# consecutive seeds.
+# the order in docs/jobs/ordering.md and redis/keyed/places.lua.  MODEL_HISTORIES sets how
+# many histories run, with consecutive seeds.
 
 use strict;
 use warnings;

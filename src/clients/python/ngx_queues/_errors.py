@@ -59,7 +59,10 @@ class Retry(Exception):
 
 
 class Interrupted(BaseException):
-    """With `cleanup_seconds`, a handler gets this before it is killed."""
+    """With `cleanup_seconds`, a handler gets this before it is killed.
+
+    An async handler is cancelled instead, which it sees only at an `await`.
+    """
 
     def __init__(self, reason: InterruptReason):
         super().__init__(reason)

@@ -55,7 +55,10 @@ class Outcome:
 
     @classmethod
     def raised(cls, error: BaseException) -> "Outcome":
-        """A group, as from a TaskGroup, means what all its members mean."""
+        """A group, as from a TaskGroup, means what all its members mean.
+
+        If all are a Retry, or all a Postpone, the longest delay applies.
+        """
         members = _members_of(error)
         if (seconds := _longest_delay(members, Postpone)) is not None:
             cause = _cause_of(members[0])
