@@ -164,6 +164,14 @@ END
     is($created->counts, '1 0 1', 'which takes both');
     is($created->get('/messages?key=user-7')->{json}{messages}[0]{attributes}{'job.attempts'}, 4,
        'with their keys and attempts');
+
+    sh('a worker ends during a job', sprintf $node, <<'END');
+const { Worker } = await import("bullmq")
+await new Queue("calls", options).add("Call", {}, { jobId: "interrupted" })
+await new Promise((started) => new Worker("calls", () => new Promise(started), options))
+END
+    like(sh('moves that queue', 'node move.mjs calls calls'), qr/^interrupted was not moved/m,
+         'which reports the active job');
 };
 
 subtest 'NestJS, through the switch' => sub {
