@@ -312,6 +312,12 @@ void ngx_queues_http_unlink_header(ngx_http_request_t *r, ngx_table_elt_t *h);
 ngx_str_t *ngx_queues_http_secret(ngx_http_request_t *r);
 
 /*
+ * Hides a query parameter's value in the request line, which the error log and
+ * $request repeat.  NGX_ERROR when out of memory.
+ */
+ngx_int_t ngx_queues_http_mask_argument(ngx_http_request_t *r, const char *name);
+
+/*
  * 1 if the client has closed its side, as far as the kernel knows by now: a
  * last look before messages are given to it.
  */

@@ -1,6 +1,7 @@
 
 #include "ngx_queues_http.h"
 #include "../base/crypto/ngx_queues_base_wipe.h"
+#include "../conf/ngx_queues_conf.h"
 
 
 static void ngx_queues_http_secret_cleanup(void *data);
@@ -63,6 +64,38 @@ ngx_queues_http_secret_cleanup(void *data)
     ngx_str_t *text = data;
 
     ngx_queues_base_wipe(text->data, text->len);
+}
+
+
+ngx_int_t
+ngx_queues_http_mask_argument(ngx_http_request_t *r, const char *name)
+{
+    size_t len = ngx_strlen(name);
+    u_char *line = r->request_line.data, *last = line + r->request_line.len;
+
+    u_char  *p, *value;
+
+    for (p = ngx_strlchr(line, last, '?'); p; p = ngx_strlchr(p, last, '&')) {
+        p++;
+
+        if ((size_t) (last - p) <= len || p[len] != '='
+            || ngx_strncasecmp(p, (u_char *) name, len) != 0)
+        {
+            continue;
+        }
+
+        value = p + len + 1;
+
+        while (p < last && *p != '&' && *p != ' ') {
+            p++;
+        }
+
+        return ngx_queues_format(r->pool, &r->request_line, "%*s***%*s",
+                                 (size_t) (value - line), line,
+                                 (size_t) (last - p), p);
+    }
+
+    return NGX_OK;
 }
 
 

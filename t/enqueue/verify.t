@@ -56,6 +56,7 @@ add_block_preprocessor(sub {
 location /v1/ { queues_api; queues_auth off; }
 location = /metrics { queues_metrics; queues_auth off; }
 location = /empty { queues_enqueue o/p/empty verify=slack; }
+location = /logged { queues_enqueue o/p/q verify=meta; add_header X-Request $request; }
 location = /kept { queues_enqueue o/p/kept verify=sha1; }
 location = /both { queues_enqueue o/p/q verify=token; queues_auth on; }
 location /outer { queues_enqueue o/p/q verify=token; if ($arg_a) { set $a 1; }
@@ -416,3 +417,11 @@ POST /zoom
     'whsec_two')
 --- response_body_like eval
 ::hmac_sha256_hex('a', 'whsec_two')
+
+
+
+=== TEST 24: logs hide Meta's verify token
+--- request
+GET /logged?hub.verify_token=Jefe&hub.mode=subscribe&hub.challenge=1&hub_verify_token=Jefe
+--- response_headers
+X-Request: GET /logged?hub.verify_token=***&hub.mode=subscribe&hub.challenge=1&hub_verify_token=*** HTTP/1.1

@@ -176,6 +176,10 @@ is(NgxQueues::Client::h2(port => $server->h2_port,
                          %{ list_queues() }{qw/method path body headers/})
        ->{status}, 200, 'HTTP/2');
 
+like($server->access_log, qr/[?&]X-Amz-Signature=\*\*\*[& ]/,
+     'the access log has the presigned requests');
+unlike($server->access_log, qr/X-Amz-Signature=\w/, 'but not their signatures');
+
 subtest 'queuectl and reload' => sub {
     my $cli = NgxQueues::Cli->new(server => $server);
     my @create = qw{keys create app --sqs --permissions * --resources acme/*};

@@ -117,29 +117,6 @@ ngx_queues_api_reply_is_url(ngx_http_request_t *r)
 }
 
 
-/* The error log and $request repeat the request line. */
-
-static ngx_int_t
-ngx_queues_api_reply_mask(ngx_http_request_t *r, ngx_str_t *text)
-{
-    ngx_str_t line = r->request_line;
-
-    u_char  *start, *end;
-
-    start = text->len ? memmem(line.data, line.len, text->data, text->len) : NULL;
-
-    if (start == NULL) {
-        return NGX_OK;
-    }
-
-    end = start + text->len;
-
-    return ngx_queues_format(r->pool, &r->request_line, "%*s***%*s",
-                             (size_t) (start - line.data), line.data,
-                             (size_t) (line.data + line.len - end), end);
-}
-
-
 ngx_int_t
 ngx_queues_api_reply_open_url(ngx_queues_api_t *api)
 {
@@ -149,7 +126,9 @@ ngx_queues_api_reply_open_url(ngx_queues_api_t *api)
     ngx_uint_t  i;
 
     if (ngx_queues_api_reply_argument(api->op->request, &text) != NGX_OK
-        || ngx_queues_api_reply_mask(api->op->request, &text) != NGX_OK)
+        || ngx_queues_http_mask_argument(api->op->request,
+                                         NGX_QUEUES_API_REPLY_PARAMETER)
+           != NGX_OK)
     {
         return NGX_ERROR;
     }

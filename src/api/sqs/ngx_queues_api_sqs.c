@@ -192,6 +192,7 @@ ngx_queues_sqs_dispatch(ngx_queues_api_t *api)
     sqs = ngx_pcalloc(api->op->pool, sizeof(ngx_queues_sqs_t));
 
     if (sqs == NULL
+        || ngx_queues_http_mask_argument(r, "X-Amz-Signature") != NGX_OK
         || ngx_queues_api_set_project(api, &qlcf->organization, &qlcf->project)
            != NGX_OK)
     {

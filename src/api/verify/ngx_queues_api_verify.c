@@ -228,6 +228,14 @@ ngx_queues_api_verify_head(ngx_queues_api_t *api)
     if (r->method == NGX_HTTP_GET
         && api->verifier->signature->verify_token.len)
     {
+        /* Meta can send the token in both spellings */
+
+        if (ngx_queues_http_mask_argument(r, "hub.verify_token") != NGX_OK
+            || ngx_queues_http_mask_argument(r, "hub_verify_token") != NGX_OK)
+        {
+            return NGX_HTTP_INTERNAL_SERVER_ERROR;
+        }
+
         return ngx_queues_http_no_body(api->op, ngx_queues_api_verify_meta);
     }
 
