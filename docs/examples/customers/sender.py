@@ -16,6 +16,7 @@ attempts NAME              List the attempts that reports.py has stored
 test NAME [SECONDS]        Send a test event, and wait for its report
 
 In an endpoint's types, * matches any text.
+types and assign keep the endpoint's secret and backlog.
 An endpoint belongs to the customer NAME, unless add has CUSTOMER=OTHER.
 With CUSTOMER set, a command fails if NAME belongs to another customer.
 With SETTINGS=FILE, add merges that JSON object into the new subscription.
@@ -375,7 +376,10 @@ def peek(queue: str, state: str) -> Iterator[Any]:
 
 
 def failures(name: str) -> None:
-    """Behind an open circuit breaker or a pause, most events are visible."""
+    """Behind an open circuit breaker or a pause, most events are visible.
+
+    An event that changes its state during the listing can be missed.
+    """
     endpoint_error = current_error(subscription_of(name))
     listed = set()  # an event can change its state between two requests
     for label, queue, state in (("waiting", name, "visible"),

@@ -2,6 +2,9 @@
 /*
  * A cache hit and a wait for the cache lock need no slot, and a background
  * update needs one.  So an upstream with a cache first starts without a slot.
+ * The update takes over its request's slot, and keeps it even if that client
+ * disconnects, unless the page uses SSI or "slice".
+ *
  * This relies on the following internals, which t/gates/cache.t tests.
  *
  * - nginx calls u->create_request only if it needs the application.  If that
