@@ -88,6 +88,7 @@ my $repository = temp_dir();
 
 spurt("$repository/programs", <<'END');
 import { Queue } from "bullmq"
+tenant = contextvars.ContextVar("tenant")
 TASKS = {"default": {"BACKEND": "ngx_queues.django.Backend"}}
 curl -H 'Idempotency-Key: 1' "$QUEUE/messages" -d '{"body": "a", "delaySeconds": 5}'
 curl "$QUEUE/messages/receive?maxMessages=1&waitSeconds=5" "$URL/v1/receipts/visibility"

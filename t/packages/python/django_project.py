@@ -103,6 +103,24 @@ class Project(unittest.TestCase):
         self.manage("queues_worker", "--skip-checks", method="spawn")
         self.assertEqual(self.value_of("store.reports.build"), ["audit.tasks"])
 
+    def test_a_childs_tasks_share_its_caches_but_not_their_language(self):
+        self.append("store/tasks.py", """
+            from django.core.cache import caches
+            from django.utils import translation
+
+            seen = []
+
+            @task
+            def greet():
+                seen.append(caches["default"])
+                language = translation.get_language()
+                translation.activate("de")
+                return [language, len(seen), len(set(map(id, seen)))]
+        """)
+        self.manage("queues_worker", "--concurrency", "1", method="spawn")
+        self.assertEqual([self.value_of("store.tasks.greet") for _ in "ab"],
+                         [["en-us", 1, 1], ["en-us", 2, 1]])
+
     def test_async_tasks_follow_each_other_in_a_child(self):
         self.append("store/tasks.py", """
             import asyncio

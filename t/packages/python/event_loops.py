@@ -34,7 +34,18 @@ def leave_a_task(job):
     return start() if job.data else asyncio.run(asyncio.sleep(0, "plain"))
 
 
+def replace_tenant(job):
+    previous = tenant.get("none")
+    tenant.set(job.data)
+    return previous
+
+
 class OutsideALoop(WithQueue, unittest.TestCase):
+    def test_a_jobs_context_does_not_reach_the_next_one(self):
+        self.start(replace_tenant, concurrency=1)
+        self.assertEqual([self.queue.result(self.send(name)) for name in "ab"],
+                         ["none", "none"])
+
     def test_a_childs_tasks_run_between_jobs(self):
         other = self.send(delay_seconds=600)
         self.send(other)

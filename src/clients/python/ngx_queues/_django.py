@@ -40,6 +40,11 @@ def close_connections() -> None:
         cache.close()
 
 
+def create_caches() -> None:
+    """Django keeps them in the context, so each job would create its own."""
+    importlib.import_module("django.core.cache").caches.all()
+
+
 def close_old_connections() -> None:
     """Django does the same before and after each request."""
     database = importlib.import_module("django.db")
