@@ -57,7 +57,7 @@ confirms_sends('it');
 
 $machine->sh('touch stop');
 $machine->eventually('systemctl is-active traffic', qr/^inactive$/, 'the traffic ends');
-$machine->drain;
+$machine->eventually("queuectl queues get $_ --json", qr/"visible":0,"inFlight":0,"delayed":0/, "$_ is empty") for qw/jobs inbox/;
 
 my @jobs = split /\n/, $machine->sh('cat jobs');
 my @webhooks = $machine->webhooks;

@@ -43,7 +43,7 @@ sub column {
 sub figure_rows {
     my ($text) = @_;
 
-    return [ map { [ split / \| / ] } $text =~ /^\| ([^|]+ \| \**\d.*) \|$/mg ];
+    return [ map { [ split / \| / ] } $text =~ /^\| ([^|]+ \| \d.*) \|$/mg ];
 }
 
 my ($packages) = $results =~ /^## The packages\n(.*?)^#/ms;
@@ -83,7 +83,7 @@ sub rabbitmq_ratios { return column($rabbitmq_cpu, $_[0], 3) }
 sub readme_ratio {
     my ($ratio) = @_;
 
-    return rounded($ratio) . ($ratio > 1 ? ' **(we lose)**' : '');
+    return rounded($ratio) . ($ratio > 1 ? ' (we lose)' : '');
 }
 
 my ($nats_version) = $results =~ /NATS (\d+\.\d+)/;
@@ -95,9 +95,9 @@ my @large = rabbitmq_ratios(qr/^10 KB|^GitHub/);
 my @nats = map { nats_ratio($_) } map { ("Send $_", "Receive $_, then ack", "Ack and receive $_") } 1, 10;
 
 is_deeply(figure_rows($summary), [
-    [ 'Server ÷ **RabbitMQ**, 200 bytes of JSON', readme_ratio(min @small) . ', in batches',
+    [ 'Server ÷ RabbitMQ, 200 bytes of JSON', readme_ratio(min @small) . ', in batches',
       readme_ratio(max @small) . ', with separate acks' ],
-    [ 'Server ÷ **RabbitMQ**, about 10 KB of JSON', readme_ratio(min @large) . ', unbatched',
+    [ 'Server ÷ RabbitMQ, about 10 KB of JSON', readme_ratio(min @large) . ', unbatched',
       readme_ratio(max @large) . ', in batches' ],
     [ "Server ÷ NATS JetStream $nats_version, one queue", readme_ratio(min @nats),
       readme_ratio(max @nats) . ', for sends in batches' ],
