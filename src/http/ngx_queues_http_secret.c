@@ -70,32 +70,32 @@ ngx_queues_http_secret_cleanup(void *data)
 ngx_int_t
 ngx_queues_http_mask_argument(ngx_http_request_t *r, const char *name)
 {
-    size_t len = ngx_strlen(name);
-    u_char *line = r->request_line.data, *last = line + r->request_line.len;
+    size_t     len = ngx_strlen(name);
+    ngx_str_t  line = r->request_line;
 
-    u_char  *p, *value;
+    u_char     *p, *end;
+    ngx_str_t   value;
 
-    for (p = ngx_strlchr(line, last, '?'); p; p = ngx_strlchr(p, last, '&')) {
-        p++;
-
-        if ((size_t) (last - p) <= len || p[len] != '='
-            || ngx_strncasecmp(p, (u_char *) name, len) != 0)
-        {
-            continue;
-        }
-
-        value = p + len + 1;
-
-        while (p < last && *p != '&' && *p != ' ') {
-            p++;
-        }
-
-        return ngx_queues_format(r->pool, &r->request_line, "%*s***%*s",
-                                 (size_t) (value - line), line,
-                                 (size_t) (last - p), p);
+    if (ngx_http_arg(r, (u_char *) name, len, &value) != NGX_OK
+        || value.len == 0)
+    {
+        return NGX_OK;
     }
 
-    return NGX_OK;
+    /* "NAME=VALUE", or only the value, if a rewrite took it from the path */
+
+    p = memmem(line.data, line.len, value.data - len - 1, len + 1 + value.len);
+    p = p ? p + len + 1 : memmem(line.data, line.len, value.data, value.len);
+
+    if (p == NULL) {
+        return NGX_OK;
+    }
+
+    end = p + value.len;
+
+    return ngx_queues_format(r->pool, &r->request_line, "%*s***%*s",
+                             (size_t) (p - line.data), line.data,
+                             (size_t) (line.data + line.len - end), end);
 }
 
 

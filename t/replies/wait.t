@@ -50,6 +50,7 @@ location /brief { queues_enqueue acme/shop/jobs request reply=1ms reply_ttl=1m
 location /cookies { $jobs header=Cookie deduplication_id=\$http_x_id;
     error_page 409 503 = \@direct; }
 location /renamed { rewrite ^ /jobs last; }
+location /pretty/ { rewrite ^/pretty/(.*) /jobs?ezgh-reply=\$1 last; }
 location /limited { $jobs; queues_rate_limit queue=1r/m burst=2; }
 location /mirrored { mirror /jobs; proxy_pass http://127.0.0.1:%%PORT%%/metrics; }
 location /signed { queues_enqueue acme/shop/pushed request reply=5m verify=hub
@@ -269,6 +270,9 @@ subtest 'tokens' => sub {
 
     like($server->error_log, qr/request: "GET \/jobs\?ezgh-reply=\*\*\* /, 'logs mask a token');
     unlike($server->error_log . $server->access_log, qr/ezgh-reply=[\w-]/, 'always');
+
+    is(summary(look($urls[0] =~ s{/jobs\?ezgh-reply=}{/pretty/}r)), '200 first', 'a rewrite can supply the token');
+    ok(wait_for(sub { $server->access_log =~ m{"GET /pretty/\*\*\* } }), 'which is masked there too');
 
     $clock->advance(3600 + 43_200);
     is(summary(look($urls[0])), '410 reply_gone',
