@@ -9,6 +9,7 @@ use List::Util 'uniq';
 use Test::More;
 
 use NgxQueues::Cli;
+use NgxQueues::Docs 'block';
 use NgxQueues::Docs::Upgrade qw/node_commands repository_commands/;
 use NgxQueues::Jwt;
 use NgxQueues::Process qw/slurp spurt temp_dir/;
@@ -25,7 +26,7 @@ my %files = (utf16 => "a\0b\0", cr => "a\rb\r", hex => "hex:$secret\n", crlf => 
 spurt("$files/$_", $files{$_}, oct 600) for keys %files;
 
 my %options = with_release_acl(redis => { port => 1, aof => 1 }, accept => 'slow_disk', module => release_module(), start => 0,
-    http => <<"HTTP", locations => <<'LOCATIONS');
+    http => <<"HTTP", locations => <<'LOCATIONS' . block('docs/upgrading.md', qr/queues_oidc_discovery/));
 queues_jwt_key $files/jwt;
 queues_oidc_issuer https://queues.example.com;
 queues_oidc_key ${\ NgxQueues::Jwt->rsa->private};
@@ -49,6 +50,8 @@ $replica->synced;
 
 NgxQueues::Queue->new($release, fairGroups => \1, finishedRetentionSeconds => 60, finishedBodies => \1);
 NgxQueues::Queue->new($release, kind => 'fifo', contentBasedDeduplication => \1);
+
+like($release->client->get('/.well-known/jwks.json')->{body}, qr/"keys"/, "the page's location serves the release's keys");
 
 my $queuectl = NgxQueues::Cli->new(server => $release, binary => release_dir() . '/build/queuectl');
 my $output = '';

@@ -256,7 +256,7 @@ for my $package (@packages) {
 
 sh('rm ' . join ' ', map { basename($_) } @packages);
 
-my ($install, $upgrade) = split /\n/, block('docs/upgrading.md', qr/^apt-get install/);
+my ($install, $upgrade) = grep { !/^#/ } split /\n/, block('docs/upgrading.md', qr/^apt-get install/);
 
 like($install, qr/^apt-get install /, 'an upgrade');
 sh($install, 120);
