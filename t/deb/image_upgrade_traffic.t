@@ -10,6 +10,7 @@ use Test::More;
 
 use NgxQueues::Compose qw/check_out run start secret client compose_dir $PAGE/;
 use NgxQueues::Docs 'block';
+use NgxQueues::Docs::Upgrade 'node_commands';
 use NgxQueues::Process qw/gone reap slurp temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::Traffic;
@@ -37,6 +38,11 @@ sub confirms_sends {
 
     return ok($traffic->run(120, sub { $traffic->stored >= $goal }), "$name confirms sends");
 }
+
+# The image always serves the Queen API. Its rows concern only programs that use it.
+
+is(run('docker compose exec -T queues bash -c "$1" 2>&1', node_commands() =~ s/^redis.*\n//mgr), "queues_queen_api\n",
+   'no step applies');
 
 $waiting->send('waiting');
 confirms_sends('the release');

@@ -11,6 +11,7 @@ my @elsewhere = (
     ['docs/install/install.md', 'sh', qr/./, 't/deb/packages.t'],
     ['docs/upgrading.md', 'sh', qr/^apt-get install/, 't/deb/packages.t'],
     ['docs/upgrading.md', 'sh', qr/^(?:queuectl doctor|git grep)/m, 't/compat/upgrade_outputs.t'],
+    ['docs/upgrading.md', 'nginx', qr/./, 't/compat/upgrade_outputs.t'],
     ['docs/upgrading.md', 'sh', qr/^docker compose/, 't/deb/image_upgrade_traffic.t'],
     ['docs/upgrading.md', 'sh', qr/"\$(?:NEW|OLD)"/, 't/compat/secret_file.t'],
     (map { ['docs/install/docker.md', $_, qr/^services:|source=test/, 't/deb/image_networks.t'] } qw/sh yaml/),
