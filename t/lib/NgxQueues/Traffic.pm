@@ -62,6 +62,9 @@ sub start {
     my $client = $at[$self->{turn}++ % @at];
     my %o = (fresh => 1, timeout => 20);
 
+    # Idle connections would pile up until Docker's proxy has no descriptor left.
+    $o{close} = 1 if $self->{restarts};
+
     if ($slot->{messages}) {
         $slot->{h} = $client->start(POST => '/v1/receipts/ack',
             { receiptHandles => [map { $_->{receiptHandle} }
