@@ -45,6 +45,10 @@ ngx_queues_http_op_create(ngx_http_request_t *r)
     cln->handler = ngx_queues_http_op_cleanup;
     cln->data = op;
 
+    if (ngx_exiting) {
+        ngx_queues_http_send_away(r);
+    }
+
     return op;
 }
 

@@ -116,3 +116,25 @@ ngx_queues_http_may_wait(ngx_queues_http_op_t *op)
 
     return !ngx_terminate;
 }
+
+
+/*
+ * Before 1.27.1, nginx sends no GOAWAY on a connection that becomes HTTP/2
+ * after the signal.  Its client would keep repeating its streams and long polls
+ * there, which this worker ends immediately.
+ */
+
+void
+ngx_queues_http_send_away(ngx_http_request_t *r)
+{
+#if (NGX_HTTP_V2)
+    ngx_connection_t  *c;
+
+    if (r->stream && !r->stream->connection->goaway) {
+        c = r->stream->connection->connection;
+        c->close = 1;
+
+        ngx_post_event(c->read, &ngx_posted_events);
+    }
+#endif
+}

@@ -87,7 +87,9 @@ for my $client (@ARGV ? @ARGV : sort keys %commands) {
         large_message();
         dead_letter();
         slow_handler();
-        disruption(reload => sub { $server->reload(drained => 30) });
+
+        # Before 1.27.1, nginx keeps an unused connection from the moment of the reload for keepalive_timeout.
+        disruption(reload => sub { $server->reload(drained => 30 + 75) });
         disruption(restart => sub { $server->redis->restart });
         exactly_once();
         $client eq 'spring' ? abandoning_stop($worker) : graceful_stop($worker);
