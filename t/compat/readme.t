@@ -62,7 +62,9 @@ sub start_with {
 sub press_ctrl_c { return kill INT => -$servers }
 sub have_stopped { return gone($servers) && !kill 0 => -$servers }
 
-END { kill TERM => -$servers if $servers }
+# Redis would refuse to stop once its directory is gone.
+
+END { kill KILL => -$servers if $servers }
 
 paste("$keys sed -i s/8080/$port{8080}/ run/env");
 start_with(release_module());
