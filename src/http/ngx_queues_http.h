@@ -387,7 +387,7 @@ void ngx_queues_http_wake_alone(ngx_str_t *root, ngx_str_t *queue);
 ngx_uint_t ngx_queues_http_may_wait(ngx_queues_http_op_t *op);
 
 /* In an exiting worker, makes an HTTP/2 client reconnect after this request. */
-void ngx_queues_http_send_away(ngx_http_request_t *r);
+void ngx_queues_http_send_goaway(ngx_http_request_t *r);
 
 /* Called in the master for each configuration that takes effect. */
 ngx_int_t ngx_queues_http_reload_commit(ngx_cycle_t *cycle);

@@ -46,7 +46,7 @@ ngx_queues_http_op_create(ngx_http_request_t *r)
     cln->data = op;
 
     if (ngx_exiting) {
-        ngx_queues_http_send_away(r);
+        ngx_queues_http_send_goaway(r);
     }
 
     return op;

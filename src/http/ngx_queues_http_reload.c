@@ -125,7 +125,7 @@ ngx_queues_http_may_wait(ngx_queues_http_op_t *op)
  */
 
 void
-ngx_queues_http_send_away(ngx_http_request_t *r)
+ngx_queues_http_send_goaway(ngx_http_request_t *r)
 {
 #if (NGX_HTTP_V2)
     ngx_connection_t  *c;

@@ -88,7 +88,7 @@ for my $client (@ARGV ? @ARGV : sort keys %commands) {
         dead_letter();
         slow_handler();
 
-        # Before 1.27.1, nginx keeps an unused connection from the moment of the reload for keepalive_timeout.
+        # Before 1.27.1, nginx keeps an idle connection that opened during the reload until keepalive_timeout.
         disruption(reload => sub { $server->reload(drained => 30 + 75) });
         disruption(restart => sub { $server->redis->restart });
         exactly_once();

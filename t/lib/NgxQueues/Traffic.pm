@@ -16,8 +16,8 @@ package NgxQueues::Traffic;
 # what it gets is acknowledged. A problem is: a message that was answered with
 # 201 and never came; one that came after its acknowledgement was answered ok;
 # one that nobody sent; an answer that is neither success nor 503. cut => 1
-# says that connections may be closed without an answer, and restarts => 1 also
-# that they may be refused. at => [clients] are used in turn instead of that of
+# allows connections to close without a response, and restarts => 1 also allows
+# them to be rejected. at => [clients] are used in turn instead of that of
 # the queue.
 #
 # The queue's visibility timeout should be a second or two: so long does a
