@@ -9,6 +9,7 @@ use List::Util 'first';
 use Test::More;
 
 use NgxQueues::Deployment;
+use NgxQueues::Filler 'random_text';
 use NgxQueues::Seed;
 
 my $CUTS = $ENV{POWER_CUTS} || 10;
@@ -16,12 +17,23 @@ my $CUTS = $ENV{POWER_CUTS} || 10;
 my $machine = NgxQueues::Deployment->new;
 my $serial = 0;
 
+# A third of the bodies are large enough to be compressed.
+
+sub padding { return $_[0] % 3 ? '' : random_text(3000) }
+sub webhook { return qq({"id": $_[0], "padding": "@{[ padding($_[0]) ]}"}) }
+
+sub start_job {
+    my ($user, %fields) = @_;
+
+    return $machine->start_job($user, %fields, body => qq({"user_id": $user, "padding": "@{[ padding($user) ]}"}));
+}
+
 # A delayed job cannot have run before the cut that follows its send.
 
 my %senders = (
-    webhook => sub { $machine->start_webhook(qq({"id": $_[0]})) },
-    job     => sub { $machine->start_job($_[0]) },
-    delayed => sub { $machine->start_job($_[0], delaySeconds => 10) },
+    webhook => sub { $machine->start_webhook(webhook($_[0])) },
+    job     => sub { start_job($_[0]) },
+    delayed => sub { start_job($_[0], delaySeconds => 10) },
     visit   => sub { $machine->client->start(GET => '/visit') },
 );
 
@@ -70,13 +82,13 @@ sub losses {
     $machine->eventually('find /var/lib/nginx/spool -type f | wc -l', qr/\A0$/, 'the spool is empty');
     $machine->drain;
 
-    my %committed = map { /(\d+)/ ? ($1 => 1) : () } $machine->webhooks;
+    my %committed = map { $_ => 1 } $machine->webhooks;
 
     for my $kind (qw/webhook job delayed/) {
         my @sent = grep { $_->{kind} eq $kind } @accepted;
 
         $lost{$kind} = grep {
-            $kind eq 'webhook' ? !$committed{ $_->{number} }
+            $kind eq 'webhook' ? !$committed{ webhook($_->{number}) }
                 : !$machine->has_welcomed($_->{number}, $_->{request}->result->{json}{messages}[0]{messageId})
         } @sent;
 

@@ -22,13 +22,14 @@ use NgxQueues::Seed;
 use NgxQueues::Wait;
 
 use GateTraffic;
+use Soak::Failover 'durable_redis';
 
 my $ROUNDS = $ENV{SOAK_GATE_ROUNDS} // 1;
 my $LIMIT = 4;
 my $MAX_GROWTH = 1024;  # KB per worker; its peak heap stays allocated, about 400
 
 my $traffic = GateTraffic->new;
-my $redis = NgxQueues::RedisSentinel->new;
+my $redis = NgxQueues::RedisSentinel->new(durable_redis());
 my $pass = 'proxy_pass http://' . $traffic->address . ';';
 my $http = <<'END';
 queues_gate o/p/other max_concurrency=1;
@@ -42,7 +43,7 @@ log_format cache $upstream_cache_status;
 access_log %%DIR%%/cache.log cache;
 END
 my $site = NgxQueues::Gates->new(gate => "max_concurrency=$LIMIT", nodes => 2, http2 => 1,
-    redis => $redis, log_level => 'notice', http => $http,
+    redis => $redis, accept => '', log_level => 'notice', http => $http,
     locations => <<"END");
 queues_wait o/p/app timeout=2m group_id=\$arg_group;
 location /buffered { $pass }

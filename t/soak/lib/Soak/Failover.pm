@@ -13,8 +13,19 @@ use NgxQueues::Wait;
 
 use Soak::Journal 'now';
 
-our @EXPORT = qw/replicas_directive cut_replication allow_replication isolate
-                 promotion restore/;
+our @EXPORT = qw/$DEFAULT_NODE_TIMEOUT durable_redis replicas_directive
+                 cut_replication allow_replication isolate promotion restore/;
+
+# In seconds. Redis Cluster and nginx have the same default.
+
+our $DEFAULT_NODE_TIMEOUT = 15;
+
+# The options of a Redis that nginx uses without queues_redis_accept. With a
+# maxmemory, the default project limit applies too.
+
+sub durable_redis {
+    return (aof => 1, config => [qw/--appendfsync always --maxmemory 1gb/]);
+}
 
 # $replicas is "default", "all", a number, or "off". The default takes its
 # timeout from queues_redis_timeout.
@@ -27,7 +38,8 @@ sub replicas_directive {
 
     push @arguments, "node_timeout=$redis->{down_after}ms"
         if $replicas =~ /default|all/ && $redis->can('mode')
-           && $redis->mode eq 'cluster';
+           && $redis->mode eq 'cluster'
+           && $redis->{down_after} != 1000 * $DEFAULT_NODE_TIMEOUT;
 
     return @arguments ? "queues_redis_replicas @arguments;" : '';
 }

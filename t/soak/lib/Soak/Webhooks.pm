@@ -26,7 +26,9 @@ use Soak::Ledger;
 
 sub program { return \&send_webhooks }
 
-sub body { return "$_[0] " x 40 }
+# A fifth of the bodies are large enough to be compressed.
+
+sub body { return "$_[0] " x ($_[0] =~ /[05]\z/ ? 400 : 40) }
 
 sub send_webhooks {
     my ($client) = @_;
