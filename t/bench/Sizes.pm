@@ -56,6 +56,8 @@ sub new_queue { return NgxQueues::Queue->new(server(), visibilityTimeoutSeconds 
 
 sub new_name { return sprintf 'name-%011d', ++$serial }
 
+sub tenant { return groupId => 'tenant-' . ++$serial % 50 }
+
 # Returns the bytes of Redis's data and of its Lua heap. Only newer servers count that
 # heap in used_memory.
 
@@ -133,7 +135,7 @@ sub waiting {
 
     for my $case (
         ['Delayed', {}, sub { delaySeconds => 900 }],
-        ['In one of 50 fair groups', { fairGroups => \1 }, sub { groupId => 'tenant-' . ++$serial % 50 }],
+        ['In one of 50 fair groups', { fairGroups => \1 }, \&tenant],
         ['Job key', {}, sub { key => new_name() }],
         ['Deduplication id', { deduplicationWindowSeconds => 300 }, sub { deduplicationId => new_name() }],
         ['FIFO, deduplication id', \%fifo, sub { groupId => 'group', deduplicationId => new_name() }],
@@ -179,10 +181,14 @@ sub left_by_fifo {
 }
 
 sub received {
+    my %policy = (retryPolicy => { delaysSeconds => [60] });
+
     for my $case (
         ['Running, in batches of 10', 10, {}],
         ['Running, unbatched', 1, {}],
-        ['Running, unbatched, with a retry policy', 1, { retryPolicy => { delaysSeconds => [60] } }],
+        ['Running, unbatched, with a retry policy', 1, \%policy],
+        ['Running in a fair group, in batches of 10', 10, { fairGroups => \1 }],
+        ['Running in a fair group, with a retry policy', 10, { fairGroups => \1, %policy }],
         ["Waiting for a retry after \"worker: $REASON\"", 10, {}, fail => [3600, $REASON]],
         ["Dead letter after \"worker: $REASON\"", 10,
          { redrivePolicy => { deadLetterQueueId => new_queue()->name, maxReceiveCount => 3 } }, dead_letter => [$REASON]])
@@ -190,7 +196,7 @@ sub received {
         my ($name, $batch, $settings, @outcome) = @$case;
         my $queue = new_queue(%$settings);
 
-        send_all($queue);
+        send_all($queue, $settings->{fairGroups} && \&tenant);
         bytes_row($name, growth($ITEMS, sub {
             my @messages = map { receive_batch($queue, $batch) } 1 .. $ITEMS / $batch;
 
