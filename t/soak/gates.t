@@ -43,7 +43,7 @@ log_format cache $upstream_cache_status;
 access_log %%DIR%%/cache.log cache;
 END
 my $site = NgxQueues::Gates->new(gate => "max_concurrency=$LIMIT", nodes => 2, http2 => 1,
-    redis => $redis, accept => '', log_level => 'notice', http => $http,
+    redis => $redis, accept => '', is_alone => $ROUNDS > 1, log_level => 'notice', http => $http,
     locations => <<"END");
 queues_wait o/p/app timeout=2m group_id=\$arg_group;
 location /buffered { $pass }
