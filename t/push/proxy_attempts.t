@@ -13,6 +13,7 @@ use NgxQueues::Messages 'reason';
 use NgxQueues::Proxy;
 use NgxQueues::PubsubPush;
 use NgxQueues::Push;
+use NgxQueues::StoppedPush;
 use NgxQueues::Wait;
 
 my $proxy = NgxQueues::Proxy->new;
@@ -183,6 +184,34 @@ subtest 'Pub/Sub' => sub {
     $proxy->up;
     is(($s->wait(2, seconds => 30))[1]{json}{deliveryAttempt}, 1, 'and uses no attempt');
     $pubsub->finish;
+};
+
+# Stopped timers keep a reused tunnel on probation.
+
+subtest 'the proxy dies while the endpoint has a request' => sub {
+    my $stopped = NgxQueues::StoppedPush->new(push => $directive);
+
+    for my $case ([new => '1 2'], [reused => '1 1']) {
+        my ($tunnel, $counts) = @$case;
+        my $s = $stopped->subscribe(host => "$tunnel.example.com");
+
+        $stopped->deliver($s, 'earlier') if $tunnel eq 'reused';
+
+        my $earlier = $s->requests;
+
+        $s->on({ hold => $tunnel }, {});
+        $s->send('x');
+        $s->wait($earlier + 1);
+        $proxy->down;
+        wait_for { $s->last_error };
+        $proxy->up;
+        wait_for { $s->queue->post('/messages/run-now', {}); $stopped->elapse(0.06); $s->counts eq '0 0 0' } 30;
+
+        is(join(' ', map { $_->{receiveCount} } grep { $_->{body} eq 'x' } $s->messages), $counts,
+           "the attempts after a $tunnel tunnel");
+    }
+
+    $stopped->finish;
 };
 
 done_testing;

@@ -112,8 +112,8 @@ sub start_listening {
 }
 
 sub stop_listening {
-    disconnect($_) for values %connections;
     undef $listener;
+    disconnect($_) for values %connections;
 
     return 1;
 }

@@ -340,7 +340,13 @@ sub doubled {
 
         $self->{count}{doubled}++;
 
-        my $has_failed = late($a->{r}, $lag) || $self->cut($a->{r}, $lag);
+        my $was_cut = $self->cut($a->{r}, $lag);
+        my $has_failed = late($a->{r}, $lag) || $was_cut;
+
+        # If a reused tunnel closes during its probation, nginx resends the request.
+        # That uses no attempt if the proxy is then unreachable.
+
+        my $least_count = $a->{count} + ($was_cut && $a->{r}{nth} > 1 ? 0 : 1);
 
         $problem->(doubled => "$key came again for no reason", @both)
             if !$has_failed && !$self->killed($a->{r}, $lag);
@@ -348,7 +354,7 @@ sub doubled {
             if !$has_failed && $b->{r}{claimed} < $a->{r}{claimed} + HIDDEN - $lag;
         $problem->(count => "$key: receiveCount $b->{count} after $a->{count}",
                    @both)
-            if $b->{count} <= $a->{count};
+            if $b->{count} < $least_count;
     }
 }
 
