@@ -42,7 +42,7 @@ sub advance { $clock->advance($_[0]) }          # seconds
 sub now_ms { my ($s, $us) = @{ $r->call('TIME') }; $s * 1000 + int($us / 1000) }
 sub now_s { $r->call('TIME')->[0] }
 
-# starts all that, or skips the file
+# starts all that and returns the NgxQueues::RedisServer, or skips the file
 
 sub start {
     my (%options) = @_;
@@ -64,6 +64,8 @@ sub start {
     $lib = $r->load_library(folder());
     $sub = $redis->client;
     $sub->call('SSUBSCRIBE', "$root:w");
+
+    return $redis;
 }
 
 sub f {

@@ -12,7 +12,7 @@ package NgxQueues::RedisServer;
 # (0: do not start yet), file (a configuration file), clock (1, or an
 # NgxQueues::Clock to share: Redis runs on that clock, $redis->clock), user (the
 # ACL user that has the password, instead of requirepass), own_persistence (1:
-# only the file and config decide what Redis saves).
+# only the file and config decide what Redis saves), program (instead of REDIS_SERVER).
 #
 #     $redis->advance(30);             moves that clock forward, in seconds
 #     $redis->stop; $redis->cont;      SIGSTOP, SIGCONT
@@ -156,7 +156,7 @@ sub start {
     $self->{stopped} = 0;
     $self->{pid} = spawn({ out => "$dir/redis.out",
                            env => { $self->{clock} ? $self->{clock}->env : () } },
-                         $ENV{REDIS_SERVER} || 'redis-server',
+                         $self->{program} || $ENV{REDIS_SERVER} || 'redis-server',
                          $self->{file} // (), @options,
                          @{ $self->{config} || [] }, @more);
 
@@ -263,7 +263,12 @@ sub check {
             @{ $redis->call('KEYS', 'ngxq:{*/*') } ? undef : '')
     };
 
-    return $@ ? "the check of Redis failed: $@" : @problems;
+    return "the check of Redis failed: $@" if $@;
+    return @problems if !$ENV{REDIS_RELOAD};
+
+    require NgxQueues::Snapshot;
+
+    return @problems, NgxQueues::Snapshot::load_problems($self);
 }
 
 sub follow {
