@@ -1,4 +1,5 @@
 
+#include "ngx_queues_redis_error.h"
 #include "ngx_queues_redis_shard.h"
 
 
@@ -19,6 +20,7 @@ static ngx_int_t ngx_queues_redis_round_mark(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_round_close_handler(ngx_event_t *ev);
 static void ngx_queues_redis_round_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
+static void ngx_queues_redis_round_rejected(ngx_queues_redis_calls_t *calls);
 static void ngx_queues_redis_round_role_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_round_end(ngx_queues_redis_calls_t *calls,
@@ -193,6 +195,12 @@ ngx_queues_redis_round_done(void *data, ngx_queues_redis_result_e rc,
         return;
     }
 
+    if (rc != NGX_QUEUES_REDIS_OK && !ngx_queues_redis_error_moved_on(rc)
+        && !ngx_queue_empty(&calls->round.held))
+    {
+        ngx_queues_redis_round_rejected(calls);
+    }
+
     calls->round.rc = rc;
     calls->round.acks = 0;
 
@@ -204,6 +212,24 @@ ngx_queues_redis_round_done(void *data, ngx_queues_redis_result_e rc,
 
     if (!calls->round.role) {
         ngx_queues_redis_round_end(calls, NULL);
+    }
+}
+
+
+/*
+ * Redis has stored sends and rejected their WAIT.  Each retry would add a copy,
+ * so every worker tries WAIT before its next send: see checks/_safety.c.
+ */
+
+static void
+ngx_queues_redis_round_rejected(ngx_queues_redis_calls_t *calls)
+{
+    (void) ngx_atomic_fetch_add(&ngx_queues_stat_node->wait_errors, 1);
+
+    while (!ngx_queue_empty(&calls->waiting)) {
+        ngx_queues_redis_route_reject(
+                                ngx_queues_redis_command_shift(&calls->waiting),
+                                NGX_QUEUES_REDIS_UNSAFE);
     }
 }
 

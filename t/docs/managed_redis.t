@@ -8,6 +8,7 @@ use warnings;
 
 use Test::More;
 
+use NgxQueues::ManagedProxy;
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
@@ -28,8 +29,8 @@ my %SERVICES = (
     'Durable ElastiCache' => { missing => ['CONFIG'], tls => 1, cluster => 1 },
     'Amazon MemoryDB'     => { missing => ['CONFIG'], tls => 1, cluster => 1, user => 1 },
     'Google Memorystore'  => { denied => [qw/config acl/], aof => 1, @VOLATILE },
-    'Azure Managed Redis' => { missing => ['CONFIG'], aof => 1, tls => 1, @VOLATILE },
-    'Redis Cloud'         => { missing => ['CONFIG'], aof => 1, @VOLATILE },
+    'Azure Managed Redis' => { missing => ['CONFIG'], aof => 1, tls => 1, proxy => 1, @VOLATILE },
+    'Redis Cloud'         => { missing => ['CONFIG'], aof => 1, proxy => 1, @VOLATILE },
     'Heroku'              => { missing => ['CONFIG'], aof => 1, self_signed => 1 },
     'Aiven'               => { missing => [qw/CONFIG ACL/], tls => 1, user => 1 },
     'OCI Cache'           => { missing => ['ACL'], tls => 1 },
@@ -76,9 +77,13 @@ sub imitate {
 
     my $certificate = $traits{self_signed} ? $tls->self_signed('other.test') : $traits{tls} && $tls->files('127.0.0.1');
     my $primary = NgxQueues::RedisServer->new(@options, port => 1, tls => $certificate);
+    my $replica = NgxQueues::RedisServer->new(password => $PASSWORD, port => 1, replica_of => $primary);
 
-    return ($primary, ($traits{self_signed} ? 'rediss://' : '') . $primary->tcp_address,
-            NgxQueues::RedisServer->new(password => $PASSWORD, port => 1, replica_of => $primary));
+    return ($primary, ($traits{self_signed} ? 'rediss://' : '') . $primary->tcp_address, $replica) if !$traits{proxy};
+
+    my $proxy = NgxQueues::ManagedProxy->new($primary, tls => $certificate);
+
+    return ($primary, $proxy->address, [ $replica, $proxy ]);
 }
 
 # Returns the response to a send, and the bodies in the queue afterwards.
@@ -125,6 +130,7 @@ for my $name (sort keys %SERVICES) {
         my ($primary, $address, $others) = imitate(%{ $SERVICES{$name} });
 
         rejects_ok($address, 'no_aof', grep { !/_accept/ } @lines) if !$SERVICES{$name}{aof};
+        rejects_ok($address, 'hidden_replicas', grep { !/_replicas/ } @lines) if $SERVICES{$name}{proxy};
         stores_ok($address, @lines);
         is(!!$primary->calls('wait'), !$SERVICES{$name}{cluster}, 'it waits for the replica, unless the service has a log');
     };

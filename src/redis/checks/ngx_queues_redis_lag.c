@@ -100,6 +100,12 @@ ngx_queues_redis_risks_lag(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
 
         online++;
 
+        /* a proxy's placeholder has no port, and its offset stays 0 */
+
+        if (ngx_queues_redis_text_number(&line, ",port=", ',') == 0) {
+            continue;
+        }
+
         if (ngx_queues_redis_text_number(&line, ",offset=", ',') < due
             || ngx_queues_redis_text_number(&line, ",lag=", ',')
                > NGX_QUEUES_REDIS_MAX_LAG)

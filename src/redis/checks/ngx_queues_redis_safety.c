@@ -3,7 +3,8 @@
  * Decides whether Redis can keep a send.  INFO and the function check_settings
  * start each inspection.  CONFIG GET and the dry runs follow if the ACL allows
  * them, and the last reply gives the verdict.  A connection's first sends wait
- * for it.  So does a send after a failed verdict, which sees a fix immediately.
+ * for it.  So does a send after a failed verdict, which sees a fix immediately,
+ * and one after Redis has rejected the WAIT of any worker.
  */
 
 #include "ngx_queues_redis_inspect.h"
@@ -65,18 +66,25 @@ ngx_queues_redis_safety_needs_wait(ngx_queues_redis_shard_t *shard)
 
 
 void
-ngx_queues_redis_safety_info(ngx_queues_redis_inspect_t *inspect,
-    ngx_str_t *info)
+ngx_queues_redis_safety_info(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
 {
+    ngx_queues_redis_inspect_t *inspect = shard->inspect;
     ngx_queues_redis_safety_t *safety = &inspect->safety;
 
-    ngx_uint_t                  has_replicas;
+    ngx_uint_t                  is_primary, has_replicas;
     ngx_queues_redis_listing_t  listing;
 
     safety->aof = ngx_queues_redis_text_number(info, "\naof_enabled:", CR);
 
-    has_replicas = ngx_queues_redis_listing_from_info(info, &listing) == NGX_OK
-                   && (listing.nelts || listing.syncing);
+    is_primary = ngx_queues_redis_listing_from_info(info, &listing) == NGX_OK;
+    has_replicas = is_primary && (listing.nelts || listing.syncing);
+
+    /* no default fits: a service can list the placeholder without a replica */
+
+    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_HIDDEN_REPLICAS,
+                                 is_primary && listing.has_placeholder
+                                 && ngx_queues_redis_map.conf->replicas_default,
+                                 "INFO lists a replica at 0.0.0.0");
 
     /* missing_commands reports WAIT only while sends need it */
 
@@ -113,7 +121,7 @@ ngx_queues_redis_safety_decide(ngx_queues_redis_shard_t *shard)
     }
 
     checks = ngx_queues_redis_safety_stopping(shard->inspect);
-    lacks_wait = safety->denies_wait
+    lacks_wait = (safety->denies_wait || safety->rejects_wait)
                  && ngx_queues_redis_safety_needs_wait(shard);
 
     safety->stopping = checks;
@@ -228,6 +236,79 @@ ngx_queues_redis_safety_sync(ngx_queues_redis_link_t *l, ngx_uint_t may_config)
 
 
 static void
+ngx_queues_redis_safety_wait_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_redis_link_t *l = data;
+
+    ngx_uint_t                   is_rejected;
+    ngx_queues_redis_inspect_t  *inspect;
+
+    if (reply == NULL) {
+        return;
+    }
+
+    inspect = l->shard->inspect;
+    is_rejected = rc != NGX_QUEUES_REDIS_OK
+                  && ngx_queues_redis_error_unavailable(&reply->str);
+
+    if (rc != NGX_QUEUES_REDIS_OK && !is_rejected) {
+        inspect->safety.obstacle = rc;
+
+    } else {
+        inspect->probe_due |= (is_rejected != inspect->safety.rejects_wait);
+        inspect->safety.rejects_wait = is_rejected;
+        inspect->safety.tries_wait = is_rejected;
+    }
+
+    ngx_queues_redis_safety_step_done(l);
+}
+
+
+/* A provider's proxy can reject WAIT although the ACL allows it. */
+
+static void
+ngx_queues_redis_safety_wait(ngx_queues_redis_link_t *l)
+{
+    ngx_queues_redis_safety_t *safety = &l->shard->inspect->safety;
+
+    static ngx_str_t  args[] = {
+        ngx_string("WAIT"), ngx_string("0"), ngx_string("1")
+    };
+
+    if (!safety->tries_wait || safety->denies_wait
+        || !ngx_queues_redis_safety_needs_wait(l->shard))
+    {
+        return;
+    }
+
+    if (ngx_queues_redis_link_query(l, args, 3,
+                                    ngx_queues_redis_safety_wait_done)
+        == NGX_OK)
+    {
+        safety->steps++;
+
+    } else {
+        safety->obstacle = NGX_QUEUES_REDIS_DOWN;
+    }
+}
+
+
+/* A rejected WAIT voids the verdict of every worker. */
+
+static void
+ngx_queues_redis_safety_refresh(ngx_queues_redis_safety_t *safety)
+{
+    if (safety->wait_errors != ngx_queues_stat_node->wait_errors) {
+        safety->wait_errors = ngx_queues_stat_node->wait_errors;
+        safety->tries_wait = 1;
+        safety->passed = 0;
+        safety->decided = 0;
+    }
+}
+
+
+static void
 ngx_queues_redis_safety_database(ngx_queues_redis_link_t *l, ngx_str_t *state,
     int64_t empty)
 {
@@ -264,6 +345,8 @@ ngx_queues_redis_safety_settings_done(void *data, ngx_queues_redis_result_e rc,
     safety = &l->shard->inspect->safety;
     settings = reply->elts;
 
+    ngx_queues_redis_safety_refresh(safety);
+
     if (safety->obstacle) {
         /* the last results stay */
 
@@ -287,6 +370,10 @@ ngx_queues_redis_safety_settings_done(void *data, ngx_queues_redis_result_e rc,
     }
 
     /* after any other reply, the server hides these settings */
+
+    if (!safety->obstacle) {
+        ngx_queues_redis_safety_wait(l);
+    }
 
     ngx_queues_redis_safety_step_done(l);
 }
@@ -325,13 +412,16 @@ ngx_queues_redis_safety_admit(ngx_queues_redis_shard_t *shard,
 {
     ngx_queues_redis_safety_t *safety = &shard->inspect->safety;
 
+    ngx_uint_t                 is_current;
     ngx_queues_redis_result_e  verdict;
 
-    if (safety->passed) {
+    is_current = (safety->wait_errors == ngx_queues_stat_node->wait_errors);
+
+    if (is_current && safety->passed) {
         return NGX_OK;
     }
 
-    if (safety->decided
+    if (is_current && safety->decided
         && ngx_current_msec - safety->decided_at
            < NGX_QUEUES_REDIS_VERDICT_LIFETIME)
     {

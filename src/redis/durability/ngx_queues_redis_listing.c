@@ -29,6 +29,7 @@ ngx_queues_redis_listing_from_info(ngx_str_t *info,
     listing->offset = ngx_queues_redis_text_number(info,
                                                    "\nmaster_repl_offset:", CR);
     listing->syncing = 0;
+    listing->has_placeholder = 0;
     listing->nelts = 0;
 
     rest = *info;
@@ -44,8 +45,14 @@ ngx_queues_redis_listing_from_info(ngx_str_t *info,
 
         port = ngx_queues_redis_text_number(&line, ",port=", ',');
         offset = ngx_queues_redis_text_number(&line, ",offset=", ',');
+        host = ngx_queues_redis_text_field(&line, ":ip=", ',');
 
         if (ngx_queues_redis_is_backup(port, offset)) {
+
+            /* Redis Software's proxy lists this, but a backup has an address */
+
+            listing->has_placeholder |= ngx_queues_text_is(&host, "0.0.0.0")
+                                        && ngx_queues_text_is(&state, "online");
             continue;
         }
 
@@ -55,7 +62,6 @@ ngx_queues_redis_listing_from_info(ngx_str_t *info,
         }
 
         listed = &listing->elts[listing->nelts++];
-        host = ngx_queues_redis_text_field(&line, ":ip=", ',');
 
         listed->address = ngx_queues_redis_listing_address(&host, port);
         listed->host = host;
@@ -89,6 +95,7 @@ ngx_queues_redis_listing_from_role(ngx_queues_redis_reply_t *reply,
 
     listing->offset = reply->elts[1].integer;
     listing->syncing = 0;
+    listing->has_placeholder = 0;
     listing->nelts = 0;
 
     count = ngx_min(replicas->nelts, NGX_QUEUES_REDIS_MAX_REPLICAS);

@@ -36,6 +36,7 @@ typedef struct {
 typedef struct {
     off_t                        offset;        /* of the primary */
     ngx_uint_t                   syncing;       /* others, not yet online */
+    ngx_uint_t                   has_placeholder;   /* that hides replicas */
     ngx_uint_t                   nelts;
     ngx_queues_redis_listed_t    elts[NGX_QUEUES_REDIS_MAX_REPLICAS];
 } ngx_queues_redis_listing_t;
