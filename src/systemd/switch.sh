@@ -78,11 +78,26 @@ copy_and_check_snapshot() {
     read_snapshot | in_data_dir dd status=none bs=1M conv=fsync of="$CHECKED" \
         || die "cannot copy $snapshot to $data_dir; check both disks."
 
-    snapshot_report=$(in_data_dir "$redis_check_rdb" "$CHECKED" 2>&1) \
-        || die "$snapshot is empty, damaged or from a newer Redis; choose another, or upgrade Redis."
+    snapshot_report=$(in_data_dir "$redis_check_rdb" "$CHECKED" 2>&1) || reject_unloadable
 
     snapshot_keys=$(count_keys <<<"$snapshot_report") || die "$redis_check_rdb reports no keys; correct REDIS_CHECK_RDB."
     ! uses_aof || reject_extra_bytes
+}
+
+reject_unloadable() {
+    # The report can quote a damaged key.
+
+    tail -n 20 <<<"$snapshot_report" | tr -c '[:print:]\n' '?' >&2
+
+    case $snapshot_report in
+        *'Stream listpack bad entry count'*)
+            die "this Redis does not load a stream of $snapshot, which is repairable; see" \
+                "\"Stream listpack bad entry count\" in docs/troubleshooting.md." ;;
+        *'format version'* | *'Wrong signature'*)
+            die "$snapshot is damaged or from a newer Redis; choose another, or upgrade Redis." ;;
+        *)
+            die "$snapshot is empty, damaged or from another kind of server; choose another."
+    esac
 }
 
 # Redis would read them as commands, and fail to start.

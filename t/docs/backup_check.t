@@ -156,4 +156,8 @@ like(slow_backup($_), qr/^1 .*longer than BACKLOG_KEEP \($seconds{$_} s\)/, "BAC
 
 like(slow_backup('2d'), qr/^0 /, 'a longer time allows the backup');
 
+spurt("$dir/checker", qq{#!/bin/sh\nprintf 'Stream listpack bad entry count\\033[2J\\n'; exit 1\n}, oct 755);
+like(backup(REDIS_CHECK_RDB => "$dir/checker"), qr/\A1 Stream listpack bad entry count\?\[2J\nNo backup was made/,
+     "a rejected snapshot fails with the checker's error");
+
 done_testing;

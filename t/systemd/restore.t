@@ -85,8 +85,12 @@ subtest 'bad arguments' => sub {
 subtest 'bad snapshots' => sub {
     $host->rejects('queues-restore --yes missing.rdb', qr/is missing/, 'a missing one');
     $host->rejects("queues-restore --yes bad/dump-2026010$_->[0]T000000Z.rdb", $_->[1], $_->[2]) for
-        [1, qr/is empty, damaged/, 'an empty one'], [2, qr/damaged/, 'a truncated one'],
+        [1, qr/Unexpected EOF.*is empty, damaged/s, 'an empty one'], [2, qr/damaged/, 'a truncated one'],
         [3, qr/from a newer Redis/, 'a newer one'], [4, qr/is a link/, 'a link'];
+
+    $host->sh(q{printf '%s\n' '#!/bin/sh' 'printf "Stream listpack bad entry count\033[2J"; exit 1' | install /dev/stdin /usr/local/bin/rejects});
+    $host->rejects("REDIS_CHECK_RDB=rejects $restore", qr/entry count\?\[2J.*is repairable; see .*troubleshooting/s,
+                   'one that needs the repair of its streams');
 
     $host->sh("{ cat $snapshot; printf %040d 0; } >piped.rdb");
     $host->rejects('queues-restore --yes piped.rdb', qr/has 40 extra bytes/, 'the end mark of "redis-cli --rdb -"');

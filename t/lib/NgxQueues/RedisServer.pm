@@ -19,6 +19,7 @@ package NgxQueues::RedisServer;
 #     $redis->written;                 waits until all of it is in the file
 #                                      (aof): a kill loses nothing of it
 #     $redis->rewrite_aof;             and waits until that has finished
+#     $redis->await_rewrite;           only waits, as after a replica's first copy
 #     $redis->kill;                    SIGKILL
 #     $redis->shutdown;                SIGTERM: writes what it has to
 #     $redis->start;                   after kill or shutdown, on the same data;
@@ -39,6 +40,7 @@ package NgxQueues::RedisServer;
 
 use strict;
 use warnings;
+use feature 'state';
 
 use File::Path 'remove_tree';
 
@@ -113,6 +115,19 @@ sub directives {
     return $text;
 }
 
+# From 8.12 on, Redis starts no cluster node without TLS unless this is set.
+
+sub plain_bus_options {
+    my ($program) = @_;
+
+    state %versions;
+
+    my ($major, $minor) = ($versions{$program} //= `$program --version`) =~ /^Redis server v=(\d+)\.(\d+)/
+        or return;
+
+    return ($major <=> 8 || $minor <=> 12) < 0 ? () : qw/--cluster-bus-port-protected-mode no/;
+}
+
 sub start {
     my ($self, @more) = @_;
 
@@ -153,11 +168,15 @@ sub start {
                        '--tls-auth-clients' => 'no';
     }
 
+    my $program = $self->{program} || $ENV{REDIS_SERVER} || 'redis-server';
+
+    push @options, plain_bus_options($program)
+        if grep { $_ eq '--cluster-enabled' } @{ $self->{config} || [] };
+
     $self->{stopped} = 0;
     $self->{pid} = spawn({ out => "$dir/redis.out",
                            env => { $self->{clock} ? $self->{clock}->env : () } },
-                         $self->{program} || $ENV{REDIS_SERVER} || 'redis-server',
-                         $self->{file} // (), @options,
+                         $program, $self->{file} // (), @options,
                          @{ $self->{config} || [] }, @more);
 
     # nginx' workers may run as another user
@@ -343,6 +362,12 @@ sub rewrite_aof {
     my ($self) = @_;
 
     $self->command('BGREWRITEAOF');
+
+    return $self->await_rewrite;
+}
+
+sub await_rewrite {
+    my ($self) = @_;
 
     wait_for {
         $self->cli(qw/INFO persistence/) !~ /aof_rewrite_(?:in_progress|scheduled):1/

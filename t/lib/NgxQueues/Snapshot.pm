@@ -17,7 +17,11 @@ use Exporter 'import';
 use NgxQueues::Process 'temp_dir';
 use NgxQueues::RedisServer;
 
-our @EXPORT_OK = qw/load_problems file_problems/;
+our @EXPORT_OK = qw/load_problems file_problems $EMPTY_NODE/;
+
+# That problem, as either kind of server reports it
+
+our $EMPTY_NODE = qr/Stream listpack bad entry count|has an empty stream node/;
 
 my $LAST_ID = '18446744073709551615-0';
 
