@@ -66,9 +66,9 @@ is($queue->ack($message), 'ok', 'the trimmed line is the key');
 load(hex_line("\f$secret\x0b"));
 is($queue->ack($message), 'ok', 'a form feed and a vertical tab belong to it');
 
-like(check("$_\n"), qr/emerg.*is empty.*comment.*upgrading.md/, "no secret: '$_'")
+like(check("$_\n"), qr/emerg.*is empty.*comment.*upgrading-older.md/, "no secret: '$_'")
     for $comment, "#$secret", ' ' x 40;
-like(check("\n$_"), qr/emerg.*line 2 .*shorter than 32.*upgrading.md/, 'the minimum applies to the key')
+like(check("\n$_"), qr/emerg.*line 2 .*shorter than 32.*upgrading-older.md/, 'the minimum applies to the key')
     for 'x' x 31 . ' ', hex_line('x' x 31), 'hex:';
 like(check("hex:$_" . '00' x 32), qr/emerg.*line 1 .*pairs of hex digits/, "not hex: '$_'") for '0', 'xy', '  ';
 like(check("$secret\0\n"), qr/emerg.*NUL bytes.*\n.*emerg.*keep a copy.*"hex:DIGITS"/, 'a binary secret');

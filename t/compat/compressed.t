@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# Large bodies beside a node of the release, which compresses none by default.
+# Large bodies beside a node of the release.
 
 use strict;
 use warnings;
@@ -15,7 +15,7 @@ use NgxQueues::Stored 'forms';
 
 my $BODY = "caf\x{e9} \"\n" x 500;
 
-my $current = NgxQueues::Server->new(http => 'queues_backlog o/off off;');
+my $current = NgxQueues::Server->new;
 my $release = NgxQueues::Server->new(node_of => $current, redis => $current->redis,
                                      module => NgxQueues::Release::release_module());
 my @directions = ([ $current->client, $release->client ], [ $release->client, $current->client ]);
@@ -27,7 +27,7 @@ for my $kind (qw/standard fifo/) {
                                       $kind eq 'fifo' ? (groupId => 'g', deduplicationId => "$_") : () })
         for @directions;
 
-    is(forms($queue), 'record plain', "$kind: only this version compresses");
+    is(forms($queue), 'record record', "$kind: both versions compress");
 
     for my $direction (@directions) {
         my ($message) = $queue->receive(at => $direction->[1], maxMessages => 1);
@@ -48,17 +48,15 @@ for my $kind (qw/standard fifo/) {
     }
 }
 
-# A rollback needs "off" for these: see docs/upgrading.md.
-
-for my $case ([ 'o/off', @{ $directions[0] } ], [ 'o/p', @{ $directions[1] } ]) {
-    my ($project, $writer, $reader) = @$case;
-    my $queue = NgxQueues::Queue->new($current, client => $writer, project => $project, name => 'finished',
+for my $number (0, 1) {
+    my ($writer, $reader) = @{ $directions[$number] };
+    my $queue = NgxQueues::Queue->new($current, client => $writer, name => "finished$number",
                                       finishedRetentionSeconds => 600, finishedBodies => \1);
     my ($id) = $queue->send($BODY);
 
     $queue->ack($queue->receive);
     is(expect($reader->get($queue->path("/messages/$id")), 200)->{body}, $BODY,
-       "$project: one version reads the other's finished job");
+       "one version reads the other's finished job");
 }
 
 $release->finish;

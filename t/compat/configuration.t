@@ -345,6 +345,22 @@ server {
 
     location = /inbox { queues_enqueue acme/shop/inbox; queues_spool off; }
 }
+
+queues_jwt_secret_file /etc/nginx/queues.secret;
+queues_redis_accept no_info default_user eviction appendfsync;
+
+server {
+    listen 127.0.0.1:8086;
+
+    location / {
+        queues_wait acme/shop/app event_streams=hold client_abort=cancel;
+        proxy_pass http://127.0.0.1:3000;
+    }
+    location /kept {
+        queues_wait acme/shop/app client_abort=ignore;
+        proxy_pass http://127.0.0.1:3000;
+    }
+}
 END
 
 my $unverified = <<'END';
@@ -375,38 +391,13 @@ queues_redis "redis://queues:sesame@127.0.0.1:6379/3";
 queues_secret_file /etc/nginx/queues.secret;
 END
 
-# Each break: the release's line, and what replaces it.
+loads_in_http("the upgrade step $_", "queues_redis 127.0.0.1:6379; queues_secret_file /etc/nginx/queues.secret; $_")
+    for slurp("$NgxQueues::Process::top/docs/upgrading.md") =~ /`(queues_redis_\w+ [^`]+;)`/g;
 
-my $sentinel = 'queues_redis 127.0.0.1:26379; queues_redis_mode sentinel=queues;'
-               . "queues_secret_file $etc/queues.secret; queues_api_keys $etc/queues.keys;"
-               . localized('server { listen 127.0.0.1:8080; location / { queues_api; } }');
-
-sub outcome {
-    my ($module, $line) = @_;
-
-    $server->configure(module => $module, http => "$sentinel $line");
-
-    my ($loaded, $output) = $server->test_configuration;
-
-    return $loaded ? 'loaded' : $output;
-}
-
-for (['queues_redis_accept no_replica_wait;', 'queues_redis_replicas off;', 'no_replica_wait'],
-     ["queues_jwt_key $etc/queues.secret;", "queues_jwt_secret_file $etc/queues.secret;",
-      'queues_jwt_secret_file'])
-{
-    my ($former, $replacement, $named) = @$_;
-    my ($directive) = split ' ', $replacement;
-
-    is(outcome(release_module(), $former), 'loaded', "$named: the release loads the former line");
-    like(outcome($ENV{NGX_QUEUES_MODULE}, $former), qr/\[emerg\].*"$named"/, 'the current build rejects it');
-    is(outcome($ENV{NGX_QUEUES_MODULE}, $replacement), 'loaded', 'and loads its replacement');
-    like(outcome(release_module(), $replacement), qr/\[emerg\].*"$directive"/, 'which the release rejects');
-}
-
-loads_in_http('the lines that can precede the upgrade', <<'END');
-queues_redis 127.0.0.1:6379;
-queues_redis_accept no_aof no_info default_user eviction appendfsync shared_database;
+loads_in_http('a cluster with the default wait', <<'END');
+queues_redis 127.0.0.1:7000 127.0.0.1:7001;
+queues_redis_mode cluster;
+queues_redis_replicas node_timeout=30s;
 queues_secret_file /etc/nginx/queues.secret;
 END
 

@@ -8,8 +8,10 @@
 use strict;
 use warnings;
 
+use List::Util 'sum';
 use Test::More;
 
+use NgxQueues::Api 'expect';
 use NgxQueues::Metrics;
 use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
@@ -49,25 +51,55 @@ run_scenarios('upgrade', $release, sub {
 
 $release->start;
 run_scenarios('old-to-new', $release, sub { $current });
+run_scenarios('new-to-old', $current, sub { $release });
 
-{
-    local $site->{rollback_version} = release_version();
+# Each safe retry of docs/jobs/duplicates.md: the queue's settings, the request's headers, and
+# the fields of each message. The packages send a slot with their key.
 
-    run_scenarios('new-to-old', $current, sub { $release });
+my %key = ('Idempotency-Key' => 'key');
+my %slot = (%key, 'Idempotency-Slot' => 'slot');
+my %content = (contentBasedDeduplication => \1);
+my %name = (attributes => { 'job.name' => 'refund' });
+my %retries = (
+    'a key'                            => { headers => \%key },
+    'a key and a slot'                 => { headers => \%slot },
+    'a deduplication id'               => { message => sub { (deduplicationId => "id-@_") } },
+    'content'                          => { settings => \%content },
+    'named content'                    => { settings => \%content, message => sub { %name } },
+    'named content, a key and a slot'  => { settings => \%content, message => sub { %name }, headers => \%slot },
+    'a key, with ?delaySeconds=0'      => { headers => \%key, kinds => ['standard'], query => '?delaySeconds=0' },
+    'a key, with ?delaySeconds=600'    => { headers => \%key, kinds => ['standard'], query => '?delaySeconds=600' },
+    'a key, with a delay in a message' => { headers => \%key, kinds => ['standard'], message => sub {
+        $_[0] == 2 ? (delaySeconds => 5) : $_[0] == 3 ? (deliverAt => '2020-01-01T00:00:00Z') : ()
+    } },
+);
+
+sub is_stored_once {
+    my ($retry, $kind, $count, $nodes, $title) = @_;
+
+    my $has_window = $kind eq 'standard' && ($retry->{settings} || !$retry->{headers});
+    my $queue = NgxQueues::Queue->new($release, kind => $kind, %{ $retry->{settings} // {} },
+                                      $has_window ? (deduplicationWindowSeconds => 600) : ());
+    my @messages = map {
+        +{ body => "refund $_", $kind eq 'fifo' ? (groupId => 'g') : (), $retry->{message} ? $retry->{message}->($_) : () }
+    } 1 .. $count;
+    my ($first, $second) = map {
+        expect($_->client->post($queue->path('/messages' . ($retry->{query} // '')),
+                                $count == 1 ? $messages[0] : { messages => \@messages },
+                                headers => $retry->{headers} // {}), 201)->{messages};
+    } @$nodes;
+
+    return is_deeply([ sum(split ' ', $queue->counts), map { $_->{duplicate} && $_->{messageId} } @$second ],
+                     [ $count, map { $_->{messageId} } @$first ], $title);
 }
 
-for ([standard => ''], [standard => '?delaySeconds=0'], [standard => '?delaySeconds=600'], [fifo => '']) {
-    my ($kind, $query) = @$_;
-    my $queue = NgxQueues::Queue->new($release, kind => $kind);
-    my @messages = $kind eq 'fifo' ? ({ groupId => 'g' }) x 2 : ({}, { delaySeconds => 5 }, { deliverAt => '2020-01-01T00:00:00Z' });
-    my ($first, $retry) = map {
-        $_->client->post($queue->path("/messages$query"), { messages => [map { { body => 'a', %$_ } } @messages] },
-                         headers => { 'Idempotency-Key' => 'key' })->{json}{messages};
-    } $release, $current;
-
-    is_deeply([map { $_->{duplicate} && $_->{messageId} } @$retry], [map { $_->{messageId} } @$first],
-              "the retry of a batch to the release is a duplicate: $kind$query");
-    is(scalar @$retry, scalar @messages, 'as a whole');
+for my $title (sort keys %retries) {
+    for my $kind (@{ $retries{$title}{kinds} // [qw/standard fifo/] }) {
+        for my $count (1, 3) {
+            is_stored_once($retries{$title}, $kind, $count, [ $release, $current ], "$title: $count $kind, old then new");
+            is_stored_once($retries{$title}, $kind, $count, [ $current, $release ], "$title: $count $kind, new then old");
+        }
+    }
 }
 
 for my $nodes ([$release, $current], [$current, $release]) {

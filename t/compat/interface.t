@@ -285,13 +285,6 @@ for my $gate (map { @{ $expected->{$_} } } grep { /^gates / } @script) {
     delete $gate->{counts}{incomplete} if $gate->{counts};
 }
 
-# docs/upgrading.md has the new defaults of the retention and of onExpiry.
-
-for my $queue (grep { ref eq 'HASH' } map { @$_ } values %$expected) {
-    $queue->{retentionSeconds} = 400 * 86_400 if $queue->{queueId} && ($queue->{retentionSeconds} // 0) == 4 * 86_400;
-    $queue->{deadLettersOnExpiry} = JSON::PP::true if $queue->{redrivePolicy} && !$queue->{redrivePolicy}{onExpiry};
-}
-
 for my $version (qw/release current/) {
     is_deeply([differences($expected, run_script($current, $version), $volatile)], [],
               "--json of the $version queuectl with the current server");

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # An installation from the release's README, "In your own nginx", is upgraded under traffic.
-# It needs no step of docs/upgrading.md. The module is loaded instead of compiled in.
+# The module is loaded instead of compiled in.
 
 use strict;
 use warnings;
@@ -12,7 +12,6 @@ use Test::More;
 
 use NgxQueues::Client;
 use NgxQueues::Docs 'block';
-use NgxQueues::Docs::Upgrade 'node_commands';
 use NgxQueues::Process qw/free_port gone reap slurp spawn spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::Release qw/release_dir release_module/;
@@ -73,7 +72,6 @@ my $client = NgxQueues::Client->new(port => $port{8080}, key => slurp("$dir/run/
 
 wait_for { eval { $client->get('/v1/organizations/acme/projects/shop/queues')->{status} == 200 } } 60;
 like(paste(". run/env\n$push"), qr/^The signature is valid/m, 'the release delivers');
-is(paste(". run/env\n" . node_commands(redis => "-p $port{6579}", directory => "$prefix/conf")), '', 'no step applies');
 
 my $waiting = NgxQueues::Queue->new(undef, client => $client);
 my $traffic = NgxQueues::Traffic->new(NgxQueues::Queue->new(undef, client => $client, visibilityTimeoutSeconds => 2),

@@ -1,7 +1,8 @@
 #!/usr/bin/perl
 
 # A server that follows the last release's docs/deploy.md is upgraded under traffic, with only
-# the two commands of docs/upgrading.md. No request fails, and no job or webhook is lost.
+# the commands of docs/upgrading.md. No request fails, and no job or webhook is lost. Its files and
+# its next backup then load in the newest Redis.
 
 use strict;
 use warnings;
@@ -10,16 +11,40 @@ use Test::More;
 
 use NgxQueues::ContainerDeployment;
 use NgxQueues::Docs 'block';
-use NgxQueues::Docs::Upgrade 'node_commands';
+use NgxQueues::Process 'temp_dir';
+use NgxQueues::Snapshot qw/file_problems $EMPTY_NODE/;
 use NgxQueues::Version 'current_version';
 
 my $machine = NgxQueues::ContainerDeployment->new(source => 'build/release', packages => 'build/deb-release');
 
 $machine->follow;
 
-# The guide's target gets only stored requests, so that row does not apply.
+sub problems_of {
+    my ($copy) = @_;
 
-is($machine->sh(node_commands()), "unwrap\n", 'no step applies');
+    my $dir = temp_dir();
+
+    $machine->sh("rm -rf copy; mkdir copy; $copy; tar -cf copy.tar -C copy .");
+    system('tar', '-xf', $machine->fetch('copy.tar'), '-C', $dir) == 0 or die "cannot unpack the files\n";
+
+    return join ' ', file_problems($dir);
+}
+
+sub file_problems_of_redis { return problems_of('cp -r /var/lib/redis-queues/appendonlydir copy') }
+
+# Two batches that the release acknowledges out of order
+
+$machine->sh(<<'END');
+queuectl queues create faulty
+for body in 1 2 3 4; do queuectl send faulty $body; done
+batch() { queuectl receive faulty --max 2 --json | grep -oP '"receiptHandle":"\K[^"]+'; }
+first=$(batch)
+queuectl ack $(batch)
+queuectl ack $first
+redis-cli -s /run/redis-queues/redis.sock BGREWRITEAOF
+while redis-cli -s /run/redis-queues/redis.sock INFO | grep -E 'aof_rewrite_(in_progress|scheduled):1'; do sleep 1; done
+END
+like(file_problems_of_redis(), $EMPTY_NODE, "the release's files have the fault");
 
 my ($webhook) = $machine->step(qr/^webhook\(\)/) =~ /\A(.*?^\}\n)/ms;
 my $first = $machine->webhooks;
@@ -54,6 +79,8 @@ $machine->bring;
 $machine->sh(block('docs/upgrading.md', qr/service nginx upgrade/));
 $machine->eventually('curl -sS http://127.0.0.1:8080/metrics', qr/version="\Q${\ current_version()}\E"/, 'the new version runs');
 confirms_sends('it');
+like($machine->sh(block('docs/upgrading.md', qr/^queues-repair-streams/)), qr/has rewritten/, 'the repair succeeds');
+confirms_sends('the repaired server');
 
 $machine->sh('touch stop');
 $machine->eventually('systemctl is-active traffic', qr/^inactive$/, 'the traffic ends');
@@ -71,6 +98,8 @@ my @ids = map { /"messageId":"([^"]+)"/ } @jobs;
 is($machine->sh(qq{for id in @ids; do queuectl messages get jobs \$id --json | grep -o 'Welcome, user [0-9]*'; done}),
    join('', map { "Welcome, user $_\n" } 1 .. @jobs), "the release's worker has finished each job");
 is($machine->sh('queuectl doctor'), "No problems found.\n", 'doctor finds no problem');
+is(file_problems_of_redis(), '', 'its files load');
+is(problems_of('cp ' . $machine->back_up . ' copy/dump.rdb'), '', 'and so does a new backup');
 note(scalar @jobs, ' of each');
 
 done_testing;

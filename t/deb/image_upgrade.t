@@ -7,7 +7,8 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Compose qw/check_out run attempt secret client compose_dir $QUEUES/;
+use NgxQueues::Compose qw/check_out run secret client compose_dir $QUEUES/;
+use NgxQueues::Docs 'block';
 use NgxQueues::Process 'spurt';
 
 my $dir = compose_dir();
@@ -16,7 +17,7 @@ sub version { return run('docker compose exec queues queuectl --version') }
 
 check_out($ENV{RELEASED_COMMIT} // die "make image-test sets RELEASED_COMMIT\n");
 
-spurt("$dir/.env", qq{QUEUES_BACKLOG="* disk after=0"\nQUEUES_LOG_DRIVER=local\nREDIS_APPENDFSYNC=everysec\n});
+spurt("$dir/.env", qq{QUEUES_BACKLOG="* disk after=0"\n});
 
 my $override = <<'END';
 services:
@@ -24,8 +25,6 @@ services:
     networks: [own]
     ports: [127.0.0.1:8000:8080]
     logging: { driver: local, options: { max-size: 5m } }
-  redis:
-    networks: [own]
 networks: { own: {} }
 END
 
@@ -42,11 +41,7 @@ $client->post("$QUEUES/orders/messages", { body => $_ }) for 'in flight', $on_di
 my $handle = $client->post("$QUEUES/orders/messages/receive", { maxMessages => 1 })->{json}{messages}[0]{receiptHandle};
 
 check_out();
-like((attempt('docker compose up -d --build --wait'))[2], qr/network_mode.*networks/, 'a network for Redis stops the upgrade');
-is($client->get("$QUEUES/orders")->{status}, 200, 'and the release keeps serving');
-
-spurt("$dir/compose.override.yaml", $override =~ s/^  redis:\n.*\n//mr);
-run('docker compose up -d --build --wait');
+run(block('docs/upgrading.md', qr/^docker compose/));
 
 isnt(version(), $released, 'the version has changed');
 is(secret('key'), $key, 'the key stays');

@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
-# Compose, started as the last release's manual prints it, is upgraded under traffic with one command.
+# Compose, started as the last release's manual prints it, is upgraded under traffic with the commands of
+# docs/upgrading.md. Its files then load in the newest Redis.
 
 use strict;
 use warnings;
@@ -10,9 +11,9 @@ use Test::More;
 
 use NgxQueues::Compose qw/check_out run start secret client compose_dir $PAGE/;
 use NgxQueues::Docs 'block';
-use NgxQueues::Docs::Upgrade 'node_commands';
 use NgxQueues::Process qw/gone reap slurp temp_dir/;
 use NgxQueues::Queue;
+use NgxQueues::Snapshot qw/file_problems $EMPTY_NODE/;
 use NgxQueues::Traffic;
 
 sub version { return run('docker compose exec queues queuectl --version') }
@@ -39,10 +40,27 @@ sub confirms_sends {
     return ok($traffic->run(120, sub { $traffic->stored >= $goal }), "$name confirms sends");
 }
 
-# The image always serves the Queen API. Its rows concern only programs that use it.
+sub file_problems_of_redis {
+    my $dir = temp_dir();
 
-is(run('docker compose exec -T queues bash -c "$1" 2>&1', node_commands() =~ s/^redis.*\n//mgr), "queues_queen_api\n",
-   'no step applies');
+    run('docker compose exec -T redis tar -c -C /data appendonlydir | tar -x -C "$1"', $dir);
+
+    return join ' ', file_problems($dir);
+}
+
+# Only a later Redis loads the files of the image's 8.0.
+
+my $has_loader = ($ENV{REDIS_LOADER} // '') =~ m{/redis-server\z};
+my $faulty = NgxQueues::Queue->new(undef, client => $client, project => 'acme/shop');
+
+$faulty->send(qw/a b c d/);
+$faulty->ack(@$_) for reverse map { [ $faulty->receive(maxMessages => 2) ] } 1, 2;
+
+run(<<'END');
+docker compose exec -T redis redis-cli BGREWRITEAOF
+while docker compose exec -T redis redis-cli INFO | grep -E 'aof_rewrite_(in_progress|scheduled):1'; do sleep 1; done
+END
+like(file_problems_of_redis(), $EMPTY_NODE, "the release's files have the fault") if $has_loader;
 
 $waiting->send('waiting');
 confirms_sends('the release');
@@ -62,5 +80,12 @@ note($traffic->stored, ' sends');
 isnt(version(), $released, 'the version has changed');
 is(($waiting->receive)[0]{body}, 'waiting', "the release's message has waited");
 like(run('docker compose exec queues queuectl doctor'), qr/No problems found/, 'doctor finds no problem');
+
+SKIP: {
+    skip('REDIS_LOADER names no Redis', 1) if !$has_loader;
+
+    run('docker compose stop queues');
+    is(file_problems_of_redis(), '', 'the files load');
+}
 
 done_testing;

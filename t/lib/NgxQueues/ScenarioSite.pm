@@ -88,10 +88,6 @@ sub route_to {
     return $self->SUPER::route_to($node);
 }
 
-# The version that checks the data, if that is older than the one that stored it.
-
-sub rollback_version { my ($self) = @_; return $self->{rollback_version} }
-
 sub view { my ($self, @paths) = @_; @{ $self->{views} }{@paths} = (); return }
 
 sub as_data {
@@ -204,7 +200,7 @@ sub check_views {
                 $view->{retentionSeconds} = 400 * 86_400 if ($view->{retentionSeconds} // 0) == 4 * 86_400;
             }
 
-            # An unset onExpiry has another effect in 0.11.0. t/compat/retention.t checks that.
+            # An unset onExpiry had another effect up to 0.11.0.
             delete $view->{deadLettersOnExpiry} if $view->{redrivePolicy} && !$view->{redrivePolicy}{onExpiry};
 
             # no_workers appears if a round takes a minute, and a message can have an age.

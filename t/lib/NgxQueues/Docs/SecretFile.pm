@@ -1,6 +1,6 @@
 package NgxQueues::Docs::SecretFile;
 
-# Runs the commands of "Secret file" in docs/upgrading.md, as printed, for line 1 of a file.
+# Runs the commands of "Secret file" in docs/upgrading-older.md, as printed, for line 1 of a file.
 #
 #     my $new_text = upgraded($old_text, qw/convert read append/);
 
@@ -21,7 +21,7 @@ sub upgraded {
     my ($text, @steps) = @_;
 
     my $dir = temp_dir();
-    my $script = join '', map { block('docs/upgrading.md', $STEPS{$_}) } 'copy', @steps;
+    my $script = join '', map { block('docs/upgrading-older.md', $STEPS{$_}) } 'copy', @steps;
 
     spurt("$dir/queues.secret", $text, oct 600);
     system(qw/bash -e -o pipefail -c/, $script =~ s{/etc/nginx}{$dir}gr) == 0 or die "failed:\n$script\n";

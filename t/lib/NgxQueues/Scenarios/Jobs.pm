@@ -59,8 +59,8 @@ scenario 'fair-groups', since => '0.4.0', store => sub {
     my ($fair, $limited) = @$note{qw/fair limited/};
     my @all = (@{ $note->{first} }, map { $fair->receive } 1 .. 6);
 
-    # Stored by 0.11.0 or earlier; stored later; and stored later, but continued by 0.11.0.
-    my @orders = ('a0 c1 b1 a1 c2 b2 a2 a3', 'c1 a0 b1 c2 a1 b2 a2 a3', 'c1 a0 b1 b2 c2 a1 a2 a3');
+    # Stored by 0.11.0 or earlier, and stored later
+    my @orders = ('a0 c1 b1 a1 c2 b2 a2 a3', 'c1 a0 b1 c2 a1 b2 a2 a3');
 
     ok(scalar(grep { $_ eq bodies(@all) } @orders), 'the turns continue: ' . bodies(@all));
     is(join('', map { $_->{attributes}{'ezgh.groupId'} } @all), bodies(@all) =~ tr/a-z//cdr, 'groups');

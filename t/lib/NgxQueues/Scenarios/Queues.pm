@@ -244,14 +244,10 @@ scenario 'deduplication', since => '0.3.0', store => sub {
     my ($note) = @_;
     my ($windowed, $plain) = @$note{qw/windowed plain/};
 
-    # 0.11.0 does not look up the records that later releases keep of idempotency keys.
-    my $misses_key = (site->rollback_version // '') eq '0.11.0';
-
     is_deeply([map { $_->{duplicate} && $_->{messageId} } send_duplicates($windowed, $plain)],
-              [@{ $note->{ids} }[0, 1], $misses_key ? undef : $note->{ids}[2]],
-              'an id, a body and an idempotency key are duplicates');
+              $note->{ids}, 'an id, a body and an idempotency key are duplicates');
     $windowed->send('new');
-    is(bodies($windowed->drain, $plain->drain), $misses_key ? 'new a a' : 'new a', 'none is stored again');
+    is(bodies($windowed->drain, $plain->drain), 'new a', 'none is stored again');
 };
 
 # Returns the ids of a batch, with "=" after a duplicate's, or the status of an error.
