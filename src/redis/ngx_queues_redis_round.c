@@ -224,13 +224,17 @@ ngx_queues_redis_round_done(void *data, ngx_queues_redis_result_e rc,
 static void
 ngx_queues_redis_round_rejected(ngx_queues_redis_calls_t *calls)
 {
+    ngx_queue_t  next, later;
+
     (void) ngx_atomic_fetch_add(&ngx_queues_stat_node->wait_errors, 1);
 
-    while (!ngx_queue_empty(&calls->waiting)) {
-        ngx_queues_redis_route_reject(
-                                ngx_queues_redis_command_shift(&calls->waiting),
-                                NGX_QUEUES_REDIS_UNSAFE);
-    }
+    /* the next round's sends need that verdict too, and keep their place */
+
+    ngx_queues_redis_command_take(&next, &calls->waiting);
+    ngx_queues_redis_command_take(&later, &calls->link->shard->unchecked);
+
+    ngx_queues_redis_route_all(&next);
+    ngx_queues_redis_route_all(&later);
 }
 
 

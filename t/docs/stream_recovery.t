@@ -20,6 +20,8 @@ use NgxQueues::StreamRepair qw/repair plant_empty_node/;
 
 my $PROGRAMS = "$NgxQueues::Process::top/src/systemd";
 my $newer = $ENV{REDIS_SERVER};
+my ($major, $minor) = NgxQueues::RedisServer::redis_version($newer || 'redis-server');
+my $REJECTS = $major && ($major <=> 8 || $minor <=> 8) >= 0;
 
 # Returns a server with the fault, its node, and the queue.
 
@@ -44,17 +46,27 @@ sub has_message {
     return $server->finish;
 }
 
+# Returns the status of the page's commands, with another first line.
+
+sub paste {
+    my ($variables) = @_;
+
+    my $dir = temp_dir();
+    my $commands = block('docs/troubleshooting.md', qr/queues-repair-streams/) =~ s/\ABACKUP=.*/$variables/r;
+
+    return reap(spawn({ out => "$dir/out", env => { PATH => "$PROGRAMS:$ENV{PATH}", TMPDIR => $dir } }, 'bash', '-c', $commands), 60)
+           // die "the commands do not end:\n", slurp("$dir/out");
+}
+
 subtest 'an earlier Redis wrote the files' => sub {
     my ($redis, $server, $queue) = faulty();
 
     $redis->shutdown;
 
-    # The upgrade, which a server that tolerates the fault survives
-
     {
         local $redis->{program} = $newer;
 
-        $redis->kill if eval { $redis->start; 1 };
+        is(eval { $redis->start; $redis->kill; 0 } // 1, $REJECTS ? 1 : 0, 'Redis 8.8 or later does not start, and others do');
     }
 
     $redis->start;
@@ -98,11 +110,14 @@ subtest 'a backup' => sub {
     $redis->shutdown;
     copy($redis->dir . '/dump.rdb', "$dir/dump.rdb") or die "copy: $!\n";
 
-    my $commands = block('docs/troubleshooting.md', qr/queues-repair-streams/) =~ s{/var/backups/\S+}{$dir/dump.rdb}r;
-    my $out = temp_dir() . '/out';
+    my $original = slurp("$dir/dump.rdb");
 
-    is(reap(spawn({ out => $out, env => { PATH => "$PROGRAMS:$ENV{PATH}", TMPDIR => temp_dir() } },
-                  qw/bash -e -c/, "${commands}wait"), 60), 0, 'the commands succeed') or diag(slurp($out));
+    isnt(paste("BACKUP=$dir/missing.rdb SERVER=redis-server"), 0, 'a wrong name fails');
+    isnt(paste("BACKUP=$dir/dump.rdb SERVER=" . ($REJECTS ? $newer : 'false')), 0, 'so does a server that does not start');
+    is(join(' ', map { slurp($_) eq $original } glob "$dir/*"), 1, 'and neither changes the backups');
+
+    is(paste("BACKUP=$dir/dump.rdb SERVER=redis-server"), 0, 'the commands succeed');
+    ok(slurp("$dir/dump.rdb~") eq $original, 'the original remains');
     is_deeply([ file_problems($dir) ], [], 'the backup loads');
 
     $redis->lose_disk;

@@ -85,11 +85,38 @@ subtest 'a proxy that rejects WAIT' => sub {
     is(scalar(grep { $_->{json}{message} =~ /Redis denies WAIT.*`queues_redis_replicas off;`/ }
               map { $_->{client}->wait_all([$_], 60) } @retries), 40, 'the retries get the cause and the fix');
     is(bodies($site), 'before unconfirmed', 'and store no copy');
-    like(join(' ', map { $_->{message} } findings($site, 'missing_commands')), qr/^Redis denies WAIT/, 'doctor reports it');
+    like(join(' ', map { @$_{qw/message fix/} } findings($site, 'missing_commands')),
+         qr/^Redis denies WAIT.*queues_redis_replicas off/, 'doctor reports it');
 
     $proxy->reject;
     ok(wait_for(sub { !refusal($site) }), 'sends resume when the proxy allows it again');
     is(errors($site), '', 'and the finding ends');
+    $site->finish;
+};
+
+subtest 'sends behind the rejected WAIT' => sub {
+    my ($site, $proxy, $primary, $replica) = service(http => 'queues_redis_replicas 1 2s;');
+    my $client = $site->client;
+
+    is(refusal($site, 'before'), '', 'sends pass at first');
+    $proxy->reject('WAIT');
+    $proxy->hold('WAIT-');
+
+    my $first = $client->start(POST => "$JOBS/messages", { body => 'unconfirmed' });
+
+    wait_for { bodies($site) =~ /unconfirmed/ };
+
+    my @later = map { $client->start(POST => "$JOBS/messages", { body => 'later' }) } 1 .. 5;
+
+    # The worker has read those requests when it responds to this one.
+
+    bodies($site);
+    $proxy->hold;
+
+    my (undef, @responses) = $client->wait_all([ $first, @later ], 60);
+
+    is(scalar(grep { $_->{json}{message} =~ /allow it in the proxy/ } @responses), 5, 'they get the cause');
+    is(bodies($site), 'before unconfirmed', 'and are not stored');
     $site->finish;
 };
 

@@ -70,7 +70,9 @@ subtest 'a server without an append-only file' => sub {
     my $server = NgxQueues::Server->new(redis => $redis);
 
     plant_empty_node(NgxQueues::Queue->new($server), $redis);
-    is_deeply([ repair($redis) ], [ 0, "Repaired 1 of 1 streams.\nRedis has rewritten its snapshot.\n" ], 'the repair succeeds');
+    $redis->command(qw/CONFIG SET requirepass sesame/);
+    is_deeply([ repair($redis, qw/-a sesame --no-raw/) ], [ 0, "Repaired 1 of 1 streams.\nRedis has rewritten its snapshot.\n" ],
+              "the repair succeeds, also with options that change redis-cli's output");
     loads($redis, 'and its snapshot loads');
     $server->finish;
 };
@@ -114,7 +116,7 @@ for my $class (qw/NgxQueues::RedisSentinel NgxQueues::RedisCluster/) {
 
             my ($status, $output) = finish_repair($run);
 
-            like("$status $output", qr/\A0 (?:Repaired (\d+) of \1 streams\.\n)?\Q$REWRITTEN\E\z/, 'the repair succeeds');
+            like("$status $output", qr/\A0 (?:Repaired (\d+) of \1 streams|This is a replica.*)\.\n\Q$REWRITTEN\E\z/, 'the repair succeeds');
             loads($node, 'and the files load');
         }
 
@@ -140,6 +142,9 @@ subtest 'errors' => sub {
         return like(join(' ', repair(@arguments)), qr/\A1 .*$expected/s, $name);
     };
 
+    $fails->(qr/neither queues nor the functions/, "another application's Redis", $redis);
+    is($redis->calls('bgrewriteaof'), 0, 'keeps its files');
+
     $redis->command('XADD', $_, qw/* b a/) for 'ngxq:{o/p}:m:q:1', qq{ngxq:{o/p}:m:"\nFLUSHALL\n"};
     $redis->command(qw/SET ngxq:{o\/p}:m:string a/);
     is((repair($redis))[0], 0, 'foreign keys are no error');
@@ -148,7 +153,7 @@ subtest 'errors' => sub {
     $redis->command(qw/ACL SETUSER/, @$_, qw/on >sesame ~* +@all/) for ['scripts'], ['files'], ['wait'];
     $redis->command(qw/ACL SETUSER/, @$_) for [qw/scripts -evalsha/], [qw/files -bgrewriteaof/], [qw/wait -wait/];
 
-    my @login = qw/--no-auth-warning --pass sesame --user/;
+    my @login = qw/--pass sesame --user/;
 
     $fails->(qr/Repaired 0 of 2 .*NOPERM.*evalsha/is, 'a denied script', $redis, @login, 'scripts');
     $fails->(qr/could not start to rewrite.*NOPERM/, 'a denied rewrite', $redis, @login, 'files');

@@ -104,6 +104,14 @@ ngx_queues_redis_refusal_fix(u_char *buf, size_t size,
 
     u_char  *p;
 
+    if (check == NGX_QUEUES_CHECK_MISSING_COMMANDS
+        && inspect->safety.rejects_wait)
+    {
+        return "allow each command in Redis and its proxy; instead of WAIT, "
+               "you can add \"queues_redis_replicas off;\" if a failover may "
+               "lose messages";
+    }
+
     if (!(ngx_queues_check_bit(check) & NGX_QUEUES_CHECKS_OF_SENDS)) {
         return ngx_queues_checks[check].fix;
     }
@@ -170,10 +178,14 @@ ngx_queues_redis_refusal_write(ngx_queues_redis_inspect_t *inspect,
     }
 
     if (lacks_wait) {
-        p = ngx_queues_redis_refusal_fill(p, last,
-                " [missing_commands] Redis denies WAIT: a failover loses the "
-                "messages that its replicas lack. Run \"ACL SETUSER USER "
-                "+wait\" on every server, and save the ACL.");
+        p = ngx_slprintf(p, last, " [missing_commands] Redis denies WAIT: a "
+                         "failover loses the messages that its replicas lack.");
+
+        p = ngx_queues_redis_refusal_fill(p, last, inspect->safety.denies_wait
+                ? " Run \"ACL SETUSER USER +wait\" on every server, and save "
+                  "the ACL."
+                : " Its ACL allows WAIT, so allow it in the proxy or the "
+                  "service too.");
     }
 
     if (is_harmful) {

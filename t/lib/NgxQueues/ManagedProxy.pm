@@ -6,6 +6,7 @@ package NgxQueues::ManagedProxy;
 #     my $proxy = NgxQueues::ManagedProxy->new($redis);     tls => NgxQueues::Tls's files
 #     $proxy->address;
 #     $proxy->reject('WAIT');      these commands too; without arguments, only ROLE again
+#     $proxy->hold('WAIT-');       replies with this text wait until hold() without an argument
 
 use strict;
 use warnings;
@@ -29,6 +30,7 @@ sub new {
 
 sub address { my ($self) = @_; return "127.0.0.1:$self->{port}" }
 sub reject { my ($self, @commands) = @_; return $self->{helper}->call(reject => @commands) }
+sub hold { my ($self, $text) = @_; return $self->{helper}->call(hold => $text) }
 
 # Removes the complete lines and strings from the buffer, and returns them with each string edited.
 
@@ -74,7 +76,7 @@ sub run {
         or die "listen: $!\n";
     my $control = $accept_control->();
     my $select = IO::Select->new($listener, $control->{fh});
-    my (%ends, @rejected);
+    my (%ends, @rejected, $held_text);
 
     # Redis itself rejects the renamed command, so the replies keep their order.
 
@@ -94,12 +96,28 @@ sub run {
         $select->add($client, $server);
     };
 
+    my $pass_on = sub {
+        my ($end) = @_;
+
+        return if $held_text && index($end->{buffer}, $held_text) >= 0;
+        return print { $end->{peer} } take_edited(\$end->{buffer}, $end->{edit});
+    };
+
+    my $command = sub {
+        my ($name, @arguments) = @_;
+
+        @rejected = @arguments if $name eq 'reject';
+        ($held_text) = @arguments if $name eq 'hold';
+        $pass_on->($_) for values %ends;
+
+        return 1;
+    };
+
     my $relay = sub {
         my ($socket) = @_;
         my $end = $ends{$socket} or return;
 
-        return print { $end->{peer} } take_edited(\$end->{buffer}, $end->{edit})
-            if sysread $socket, $end->{buffer}, 65_536, length $end->{buffer};
+        return $pass_on->($end) if sysread $socket, $end->{buffer}, 65_536, length $end->{buffer};
 
         $select->remove($socket, $end->{peer});
         delete @ends{ $socket, $end->{peer} };
@@ -108,7 +126,7 @@ sub run {
 
     while (my @ready = $select->can_read) {
         for my $socket (@ready) {
-            $socket == $control->{fh} ? $control->serve(sub { (undef, @rejected) = @_; return 1 })
+            $socket == $control->{fh} ? $control->serve($command)
             : $socket == $listener ? $accept->()
             : $relay->($socket);
         }

@@ -115,15 +115,22 @@ sub directives {
     return $text;
 }
 
+# The major and minor version, or nothing for Valkey
+
+sub redis_version {
+    my ($program) = @_;
+
+    state %versions;
+
+    return ($versions{$program} //= `$program --version`) =~ /^Redis server v=(\d+)\.(\d+)/;
+}
+
 # From 8.12 on, Redis starts no cluster node without TLS unless this is set.
 
 sub plain_bus_options {
     my ($program) = @_;
 
-    state %versions;
-
-    my ($major, $minor) = ($versions{$program} //= `$program --version`) =~ /^Redis server v=(\d+)\.(\d+)/
-        or return;
+    my ($major, $minor) = redis_version($program) or return;
 
     return ($major <=> 8 || $minor <=> 12) < 0 ? () : qw/--cluster-bus-port-protected-mode no/;
 }

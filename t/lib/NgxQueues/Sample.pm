@@ -43,6 +43,8 @@ sub copy {
 sub sample_opens {
     my ($name, %options) = @_;
 
+    local $ENV{REDIS} = 'standalone';
+
     my $dir = "$SAMPLES/$name";
     my $notes = decode_json(slurp("$dir/notes.json"));
     my $clock = NgxQueues::Clock->new;
