@@ -58,7 +58,9 @@ END
     my $before = $machine->sh($process);
     my $results = '';
 
-    for (1 .. 24) {
+    # An AOF rewrite frees space for one more backup, and the load above decides in which round.
+
+    while (length $results < 24 || $results =~ /\A.{22}-\+\z/) {
         $results .= $machine->sh(<<'END');
 head -n 400 bodies | queuectl -q send passing --lines >/dev/null
 queuectl -q queues purge passing --yes >/dev/null

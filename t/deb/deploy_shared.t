@@ -21,14 +21,11 @@ sub has_one_redis {
                   qr/queues/, 'there is no second Redis');
 }
 
-$machine->follow(join '', map { block('build/release/docs/operate/redis.md', $_) }
-                              qr/appendonly/, qr/queues-trim-aof/, qr/queues-redis/);
+$machine->follow_beside_cache;
 $machine->sh('queuectl queues create kept; queuectl send kept earlier; systemctl stop shop-worker');
 
 subtest 'the upgrade' => sub {
     my $job = $machine->send_job(1)->{json}{messages}[0]{messageId};
-
-    $machine->sh("echo 'queues_redis_accept appendfsync;' >>/etc/nginx/conf.d/queues-redis.conf; nginx -t");
 
     my $before = $machine->sh($checksums);
 

@@ -173,14 +173,9 @@ subtest 'a shared Redis' => sub {
     my $add_socket = "printf '%s\n' 'unixsocket /run/redis/redis.sock' 'unixsocketperm 770' >>/etc/redis/redis.conf\n"
                      . "systemctl restart redis-server\n";
 
-    $machine->follow(join '', map { block("$RELEASE{source}/docs/operate/redis.md", $_) }
-                                  qr/appendonly/, qr/queues-trim-aof/, qr/queues-redis/);
+    $machine->follow_beside_cache;
     $machine->sh($add_socket . start_backups($RELEASE{source}));
     $machine->eventually('queuectl queues get inbox --json', qr/"counts"/, 'nginx reconnects');
-
-    # The upgrade's step for a Redis that also holds a cache
-
-    $machine->sh("echo 'queues_redis_accept appendfsync;' >>/etc/nginx/conf.d/queues-redis.conf; nginx -t");
 
     my $saved = $machine->save_for_new_machine;
     my $before = $machine->sh($CHECKSUMS);

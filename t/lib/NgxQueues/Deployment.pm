@@ -119,6 +119,20 @@ sub follow {
     return $self->sh('sync');
 }
 
+# The same with the queues in the application's Redis, as in "Beside a cache" of the version's redis.md
+
+sub follow_beside_cache {
+    my ($self) = @_;
+
+    return $self->follow(block($self->{page} =~ s{deploy\.md\z}{operate/redis.md}r, qr/queues-trim-aof/) . <<'END');
+redis-cli config set appendonly yes maxmemory 500mb
+while redis-cli info persistence | grep -E 'aof_rewrite_(in_progress|scheduled):1'; do sleep 1; done
+redis-cli config rewrite
+printf '%s\n' 'queues_redis 127.0.0.1:6379;' 'queues_redis_database 5;' 'queues_redis_accept appendfsync;' \
+    >/etc/nginx/conf.d/queues-redis.conf
+END
+}
+
 sub send_test_webhooks {
     my ($self, $field) = @_;
 
