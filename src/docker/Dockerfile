@@ -47,14 +47,14 @@ CMD ["nginx", "-g", "daemon off;"]
 
 # A terminal for the commands of the README and the guides: Compose's "shell".
 
-FROM broker AS shell
+FROM python:3.15-slim-trixie AS shell
 
-USER root
+COPY --from=build /source/build/deb/queuectl_*.deb /tmp/
 
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-       jq python3 \
-    && rm -rf /var/lib/apt/lists/* \
+       ca-certificates curl jq openssl /tmp/*.deb \
+    && rm -rf /tmp/*.deb /var/lib/apt/lists/* \
     && install -d -o www-data -g www-data /guides \
     && ln -s /var/lib/ngx_queues /guides/run
 
@@ -64,13 +64,12 @@ COPY --chown=33:33 src/tools/env.sh /guides/src/tools/env.sh
 
 USER 33:33
 WORKDIR /guides
-ENV HOME=/guides
+ENV HOME=/guides QUEUES_URL=http://127.0.0.1:8080 QUEUES_PROJECT=acme/shop
 
 STOPSIGNAL SIGHUP
-HEALTHCHECK NONE
 
 # run/ is a volume, so the image itself cannot have run/env.
-ENTRYPOINT ["sh", "-ec", "cp /guides/src/tools/env.sh /guides/run/env; exec queues-entrypoint \"$@\"", "sh"]
+ENTRYPOINT ["sh", "-ec", "cp /guides/src/tools/env.sh /guides/run/env; exec \"$@\"", "sh"]
 CMD ["bash"]
 
 # Compose's Redis. The repair is in its entrypoint because Docker starts no other

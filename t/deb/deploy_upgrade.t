@@ -11,7 +11,7 @@ use Test::More;
 
 use NgxQueues::ContainerDeployment;
 use NgxQueues::Docs 'block';
-use NgxQueues::Process 'temp_dir';
+use NgxQueues::Process qw/slurp temp_dir/;
 use NgxQueues::Snapshot qw/file_problems $EMPTY_NODE/;
 use NgxQueues::Version 'current_version';
 
@@ -101,5 +101,12 @@ is($machine->sh('queuectl doctor'), "No problems found.\n", 'doctor finds no pro
 is(file_problems_of_redis(), '', 'its files load');
 is(problems_of('cp ' . $machine->back_up . ' copy/dump.rdb'), '', 'and so does a new backup');
 note(scalar @jobs, ' of each');
+
+my ($remove_old_python) = slurp("$NgxQueues::Process::top/docs/upgrading.md") =~ m{`(rm -r /opt/shop-worker/[^`]*)`};
+
+$machine->with_reload("$remove_old_python\n" . $machine->step(qr/^ExecStart/m) . "systemctl restart shop-worker\n");
+is($machine->sh('/opt/shop-worker/bin/python -c "import ngx_queues; print(ngx_queues.__version__)"'), current_version() . "\n",
+   "the worker's environment gets the new package");
+is($machine->sh($machine->step(qr/jobs\.send/)), "Welcome, user 7\n", 'and the worker finishes a job');
 
 done_testing;
