@@ -60,7 +60,13 @@ my %key = ('Idempotency-Key' => 'key');
 my %slot = (%key, 'Idempotency-Slot' => 'slot');
 my %content = (contentBasedDeduplication => \1);
 my %name = (attributes => { 'job.name' => 'refund' });
+my %fair = (fairGroups => \1);
 my %retries = (
+    "a group's id"                     => { settings => \%fair, kinds => ['standard'], message => sub {
+        (groupId => "g@_", deduplicationId => "id-@_")
+    } },
+    "a group's content"                => { settings => { %fair, %content }, kinds => ['standard'],
+                                            message => sub { (groupId => "g@_", %name) } },
     'a key'                            => { headers => \%key },
     'a key and a slot'                 => { headers => \%slot },
     'a deduplication id'               => { message => sub { (deduplicationId => "id-@_") } },
@@ -100,6 +106,16 @@ for my $title (sort keys %retries) {
             is_stored_once($retries{$title}, $kind, $count, [ $current, $release ], "$title: $count $kind, new then old");
         }
     }
+}
+
+# The release takes a second group's job for the first one's, so only this build stores it.
+
+for my $nodes ([$release, $current], [$current, $release]) {
+    my $queue = NgxQueues::Queue->new($release, %fair, deduplicationWindowSeconds => 600);
+
+    $queue->send({ at => $current->client }, { body => 'x', groupId => 'first', deduplicationId => 'd' });
+    $queue->send({ at => $_->client }, { body => 'x', groupId => 'second', deduplicationId => 'd' }) for @$nodes;
+    is($queue->counts, '2 0 0', "a second group's repeat of an id is stored once");
 }
 
 for my $nodes ([$release, $current], [$current, $release]) {

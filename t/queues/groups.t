@@ -93,15 +93,15 @@ subtest 'one name is one group, however it arrives' => sub {
 
 subtest 'deduplication' => sub {
     my $queue = queue(maxInFlightPerGroup => 1, deduplicationWindowSeconds => 600);
-    my @batch = (message('a', deduplicationId => 'd'), message('b', deduplicationId => 'd'), { body => 'x' });
+    my @batch = ((map { message($_, deduplicationId => 'd') } qw/a b b/), { body => 'x' });
     my $duplicates = sub {
         return join '', map { $_->{duplicate} ? 1 : 0 }
                             @{ expect($queue->post('/messages', @_), 201)->{messages} };
     };
 
-    is($duplicates->({ messages => \@batch }), '010', 'by id, across groups');
+    is($duplicates->({ messages => \@batch }), '0010', 'by id, within a group');
     is($duplicates->(message('a'), headers => { 'Idempotency-Key' => 'k' }), $_, 'by key') for 0, 1;
-    is(groups($queue->drain) . ', ' . $queue->counts, '- a, 1 2 0', 'the stored ones have their group');
+    is(groups($queue->drain) . ', ' . $queue->counts, '- a b, 1 3 0', 'the stored ones have their group');
 };
 
 subtest 'delayed messages obey the limit' => sub {

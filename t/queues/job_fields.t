@@ -120,6 +120,17 @@ my ($none, $other) = map { qq{"failed_precondition".*the key has $_.*Nothing was
 
 ['swap', $none, '"messageId":"[^"]+"\}', $other, '"messages":\[\{(?!.*"new").*"body":"old"']
 
+=== the key of another group's job is rejected
+--- request eval
+[main::post('', '"name":"fair","fairGroups":true'),
+ (map { main::post('/fair/messages', qq{"body":"$_","key":"k","groupId":"$_"}) } qw/acme globex/),
+ "GET $::queues/fair/messages"]
+--- error_code eval
+[201, 201, 400, 200]
+--- response_body_like eval
+['fair', 'messageId', main::invalid(key => 'another groupId.*Put the group in the key, or cancel that job first'),
+ '"messages":\[\{(?!.*globex).*"body":"acme"']
+
 === priority 0 needs no setting, and leaves no attribute
 --- request eval
 [main::post('/plain/messages', '"body":"x","priority":0'), main::post('/plain/messages/receive', '')]

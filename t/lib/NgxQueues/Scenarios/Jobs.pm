@@ -73,6 +73,23 @@ scenario 'fair-groups', since => '0.4.0', store => sub {
     is($limited->counts, '2 3 0', 'the others wait');
 };
 
+sub send_shared_id {
+    my ($queue) = @_;
+
+    return [$queue->send(map { +{ %$_, deduplicationId => 'd' } } in_groups(qw/a b/))];
+}
+
+scenario 'deduplication-per-group', since => '0.13.0', store => sub {
+    my $queue = queue(fairGroups => \1, deduplicationWindowSeconds => 3600);
+
+    return { queue => $queue, ids => send_shared_id($queue) };
+}, check => sub {
+    my ($note) = @_;
+
+    is_deeply(send_shared_id($note->{queue}), $note->{ids}, 'each repeat finds the job of its group');
+    is($note->{queue}->counts, '2 0 0', 'and stores nothing');
+};
+
 scenario 'job-keys', since => '0.5.0', store => sub {
     my $queue = queue();
 
