@@ -142,7 +142,7 @@ subtest 'other uses of a job key' => sub {
     is(describe(@{ expect($queue->post('/messages', job('globex', key => 'k', replaces => $holder)), 201)->{messages} }),
        '!6', 'with "replaces"');
     expect($queue->post('/messages/import',
-                        { messages => [{ body => 'x', attributes => { 'ezgh.key' => 'k', 'ezgh.groupId' => 'acme' } }] }), 201);
+                        { messages => [{ body => 'x', groupId => 'acme', attributes => { 'ezgh.key' => 'k' } }] }), 201);
     is($queue->counts, '2 0 0', 'an import is stored without the key');
     expect($queue->post('/messages/delete', { keys => ['k'] }), 200);
     is(in_turn($queue, job('acme', key => 'k')), 7, 'after a cancel');
