@@ -9,21 +9,11 @@ use warnings;
 use parent 'JobSetup';
 
 use NgxQueues::Process 'children';
+use NgxQueues::Toolchains 'python_env';
 
 use Bench ();
 
-sub python {
-    my $dir = "$NgxQueues::Process::top/build/celery";
-
-    return $ENV{CELERY_PYTHON} if $ENV{CELERY_PYTHON};
-    return "$dir/bin/python" if -x "$dir/bin/celery";
-    return '/usr/bin/python3' if !grep { -x "$_/micromamba" } split /:/, $ENV{PATH};
-
-    system(qw/micromamba create -q -y -c conda-forge -p/, $dir, qw/celery redis-py/) == 0
-        or die "micromamba cannot install Celery; set CELERY_PYTHON\n";
-
-    return "$dir/bin/python";
-}
+sub python { return $ENV{CELERY_PYTHON} // python_env('t/bench') }
 
 sub celery_version {
     open my $out, '-|', python(), '-c', 'import celery; print(celery.__version__)'

@@ -8,14 +8,15 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Docs 'blocks';
-use NgxQueues::Packages qw/page_script script_ok $PYTHON_BIN %PYTHON_ENV/;
+use NgxQueues::Packages qw/page_script script_ok %PYTHON_ENV/;
 use NgxQueues::Process 'temp_dir';
 use NgxQueues::Server;
+use NgxQueues::Toolchains 'python_bin';
 
 my $server = NgxQueues::Server->new;
 my @blocks = blocks("$NgxQueues::Packages::PAGES/django.md");
 
-local %ENV = (%ENV, %PYTHON_ENV, PATH => "$PYTHON_BIN:$ENV{PATH}", QUEUES_URL => $server->url,
+local %ENV = (%ENV, %PYTHON_ENV, PATH => python_bin() . ":$ENV{PATH}", QUEUES_URL => $server->url,
               QUEUES_KEY => $server->key, QUEUES_PROJECT => 'o/p');
 
 my $output = script_ok('the commands work', temp_dir(), <<'END' . page_script('>>', @blocks));

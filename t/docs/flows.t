@@ -9,16 +9,17 @@ use JSON::PP 'encode_json';
 use Test::More;
 
 use NgxQueues::Docs 'blocks';
-use NgxQueues::Packages qw/script_ok $PYTHON %PYTHON_ENV/;
+use NgxQueues::Packages qw/script_ok %PYTHON_ENV/;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::Schedules 'stopped_clock';
 use NgxQueues::Server;
+use NgxQueues::Toolchains 'python_env';
 
 my ($home, $clock) = (temp_dir(), stopped_clock(time));
 my $server = NgxQueues::Server->new(redis => { clock => $clock });
 my %drain = (node => q{node -e 'import("./flow.mjs").then((flow) => flow.worker.drain())'},
-             python => "$PYTHON -c 'import flow; flow.worker.drain()'");
+             python => python_env() . " -c 'import flow; flow.worker.drain()'");
 
 spurt("$home/" . (split ' ', $_->{text})[1], $_->{text})
     for grep { $_->{text} =~ /\A\S+ flow\./ } blocks('docs/jobs/ordering.md');

@@ -10,10 +10,11 @@ use Test::More;
 
 use NgxQueues::Docs 'blocks';
 use NgxQueues::Outbox;
-use NgxQueues::Packages qw/script_ok $PYTHON_BIN %PYTHON_ENV/;
+use NgxQueues::Packages qw/script_ok %PYTHON_ENV/;
 use NgxQueues::Process qw/spurt stop temp_dir/;
 use NgxQueues::Queue;
 use NgxQueues::Server;
+use NgxQueues::Toolchains 'python_bin';
 
 my $server = NgxQueues::Server->new;
 my $outbox = NgxQueues::Outbox->new($server);
@@ -21,7 +22,7 @@ my $emails = NgxQueues::Queue->new($server, name => 'emails', priorities => \1);
 my ($setup, $transaction, $age) = map { $_->{text} } blocks('docs/jobs/outbox.md');
 my $home = temp_dir();
 
-local %ENV = (%ENV, %PYTHON_ENV, PATH => "$PYTHON_BIN:$ENV{PATH}", QUEUES_URL => $server->url,
+local %ENV = (%ENV, %PYTHON_ENV, PATH => python_bin() . ":$ENV{PATH}", QUEUES_URL => $server->url,
               QUEUES_KEY => $server->key, QUEUES_PROJECT => 'o/p', DATABASE_URL => $outbox->url);
 
 # t/tools/python_env has installed psycopg.

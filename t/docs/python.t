@@ -9,17 +9,18 @@ use Test::More;
 
 use NgxQueues::Docs 'blocks';
 use NgxQueues::Docs::Features 'shell_setup';
-use NgxQueues::Packages qw/page_script script_ok $PIP_INSTALL $PYTHON $PYTHON_BIN/;
+use NgxQueues::Packages qw/page_script pip_install script_ok/;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Server;
+use NgxQueues::Toolchains qw/python_bin python_env/;
 
 my $server = NgxQueues::Server->new(server => 'location /gone { return 410; } location /busy { return 429; }');
 my $home = temp_dir();
 my @blocks = blocks("$NgxQueues::Packages::PAGES/python.md");
 my $script = page_script('>', @blocks);
 
-$script =~ s{python3 -m venv}{$PYTHON -m venv --without-pip};
-$script =~ s{python3 -m pip install}{$PIP_INSTALL};
+$script =~ s{python3 -m venv}{python_env() . ' -m venv --without-pip'}e;
+$script =~ s{python3 -m pip install}{pip_install()}e;
 
 mkdir "$home/run";
 symlink "$NgxQueues::Process::top/src", "$home/src";
@@ -63,7 +64,7 @@ END
 
 script_ok('mypy accepts correct calls, and rejects the others', $home,
     "cd shop; cp $NgxQueues::Process::top/t/packages/python/typed.py .\n"
-    . "$PYTHON_BIN/mypy --strict --python-executable=.venv/bin/python typed.py");
+    . python_bin() . '/mypy --strict --python-executable=.venv/bin/python typed.py');
 
 $server->finish;
 done_testing;

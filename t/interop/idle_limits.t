@@ -146,7 +146,7 @@ for my $server (@servers) {
     my ($dir, $port) = @$server{qw/dir port/} = (temp_dir(), free_port());
 
     $server->{pid} = spawn({ out => "$dir/out", death => 'TERM', env => { HANDLED => "$dir/handled" } },
-        'env', '--chdir=' . $python =~ s{/venv/.*}{}r, $server->{command}->($dir, $port));
+        'env', "--chdir=$top/t/interop/idle_limits/python", $server->{command}->($dir, $port));
 
     for my $limit (@{ $server->{limits} }) {
         push @hosts, map {

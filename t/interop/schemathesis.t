@@ -40,7 +40,7 @@ END
 wait_for { $server->client->delete('/v1/backlog/forgotten/o/p/' . '0' x 16)->{status} == 200 } 120;
 
 local @ENV{qw/QUEUES_URL QUEUES_KEY SEED STATUSES SCHEMATHESIS_HOOKS no_proxy/} =
-    ($server->url, $server->key, seed(), "$dir/statuses", $python =~ s{venv/bin/python}{hooks.py}r, '*');
+    ($server->url, $server->key, seed(), "$dir/statuses", "$top/t/interop/schemathesis/hooks.py", '*');
 
 my $output = output_of(
     'env', "--chdir=$dir", $python =~ s/python\z/schemathesis/r, 'run', "$top/docs/api/openapi.yaml",

@@ -8,9 +8,10 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Clock;
-use NgxQueues::Packages qw/$PYTHON %PYTHON_ENV/;
+use NgxQueues::Packages '%PYTHON_ENV';
 use NgxQueues::Process qw/reap slurp spawn stop temp_dir/;
 use NgxQueues::Server;
+use NgxQueues::Toolchains 'python_env';
 use NgxQueues::Wait;
 
 # No lease expires, however slow the machine is.
@@ -25,13 +26,13 @@ sub new_project {
 }
 
 sub start {
-    my ($python, $file, @arguments) = @_;
+    my ($file, @arguments) = @_;
 
     $log = temp_dir() . '/log';
 
     return spawn({ out => $log, env => { %PYTHON_ENV, QUEUES_URL => $server->url,
                        QUEUES_KEY => $server->key, QUEUES_PROJECT => $app->{project} } },
-                 $python, '-Wdefault', "$NgxQueues::Process::top/t/packages/$file", @arguments);
+                 python_env(), '-Wdefault', "$NgxQueues::Process::top/t/packages/$file", @arguments);
 }
 
 sub send_job { return $app->call(send => 'q', @_[0, 1])->{messageId} }
@@ -67,7 +68,7 @@ for my $method (qw/fork forkserver spawn/) {
     subtest $method => sub {
         new_project();
 
-        my $parent = start($PYTHON, 'children.py', $method);
+        my $parent = start('children.py', $method);
         my ($long_job, $long_child) = start_job('wait');
         my $child = result('pid');
 
@@ -104,7 +105,7 @@ for my $method (qw/fork forkserver spawn/) {
         # Python 3.15 warns about its own __mp_main__ in any traceback.
         unlike(slurp($log), qr/Warning(?!: Module globals is missing a __spec__)/, 'Python warns of nothing');
 
-        $parent = start($PYTHON, 'children.py', $method);
+        $parent = start('children.py', $method);
         ($id, @pids) = start_job('hold_gil');
         push @pids, result('pid');
         stop($parent, 'KILL', 20);
@@ -116,7 +117,7 @@ for my $method (qw/fork forkserver spawn/) {
     new_project();
 
     my $drained = send_job('in_transaction');
-    my $parent = start($PYTHON, 'django_worker.py', $method, temp_dir() . '/db');
+    my $parent = start('django_worker.py', $method, temp_dir() . '/db');
 
     wait_for { slurp($log) =~ /drained/ } 60;
     ok($app->call(result => 'q', $drained), "drain() keeps an async handler in Django's transaction");
@@ -136,7 +137,7 @@ for my $method (qw/fork forkserver spawn/) {
 {
     new_project();
 
-    my $parent = start($PYTHON, 'children.py', 'fork');
+    my $parent = start('children.py', 'fork');
     my ($id) = start_job('wait');
 
     kill INT => $parent;
@@ -154,7 +155,7 @@ for my $method (qw/fork forkserver spawn/) {
 
     my $id = send_job('pid');
 
-    ok(reap(start($PYTHON, 'children.py', 'spawn'), 60), 'children that cannot start fail run()');
+    ok(reap(start('children.py', 'spawn'), 60), 'children that cannot start fail run()');
     like(slurp($log), qr/ImportError: planted.*cannot start/s, 'with the cause');
     is($app->call(get => 'q', $id)->{receiveCount}, 0, 'and use no attempt');
 }

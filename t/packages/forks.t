@@ -9,10 +9,11 @@ use JSON::PP 'decode_json';
 use Test::More;
 
 use NgxQueues::Client;
-use NgxQueues::Packages qw/$PYTHON $PYTHON_BIN %PYTHON_ENV/;
+use NgxQueues::Packages '%PYTHON_ENV';
 use NgxQueues::Postgresql;
 use NgxQueues::Process qw/free_port reap slurp spawn stop temp_dir/;
 use NgxQueues::Server;
+use NgxQueues::Toolchains qw/python_bin python_env/;
 use NgxQueues::Wait;
 
 my $server = NgxQueues::Server->new(workers => 2);
@@ -27,7 +28,7 @@ for my $method (qw/fork forkserver spawn/) {
     my $out = "$dir/$method";
 
     reap(spawn({ out => $out, env => { %env, START_METHOD => $method, DATABASE_URL => $url } },
-               $PYTHON, '-c', 'import sqlalchemy_worker; sqlalchemy_worker.main()'), 120);
+               python_env(), '-c', 'import sqlalchemy_worker; sqlalchemy_worker.main()'), 120);
 
     my $run = decode_json((slurp($out) =~ /^(\{.*)/m)[0] // die slurp($out));
     my @jobs = @{ $run->{jobs} };
@@ -47,7 +48,7 @@ for my $method (qw/fork forkserver spawn/) {
 $postgresql->stop;
 
 my $port = free_port();
-my $uwsgi = spawn({ out => "$dir/uwsgi", env => \%env }, "$PYTHON_BIN/pyuwsgi",
+my $uwsgi = spawn({ out => "$dir/uwsgi", env => \%env }, python_bin() . '/pyuwsgi',
                   qw/--master --processes 4 --no-orphans --die-on-term --module uwsgi_app/,
                   '--http-socket', "127.0.0.1:$port");
 

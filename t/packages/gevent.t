@@ -8,9 +8,10 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Clock;
-use NgxQueues::Packages qw/$PYTHON %PYTHON_ENV/;
+use NgxQueues::Packages '%PYTHON_ENV';
 use NgxQueues::Process qw/reap slurp spawn stop temp_dir/;
 use NgxQueues::Server;
+use NgxQueues::Toolchains 'python_env';
 use NgxQueues::Wait;
 
 my $loop = $ENV{PYTHON_LOOP} // 'asyncio';
@@ -31,7 +32,7 @@ sub start_worker {
     my %env = (%PYTHON_ENV, PYTHONPATH => "$NgxQueues::Process::top/src/clients/python",
                QUEUES_URL => $server->url, QUEUES_KEY => $server->key, QUEUES_PROJECT => $app->{project});
 
-    return spawn({ out => $log, env => \%env }, $PYTHON,
+    return spawn({ out => $log, env => \%env }, python_env(),
                  "$NgxQueues::Process::top/t/packages/gevent_worker.py", $method);
 }
 

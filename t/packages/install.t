@@ -8,9 +8,10 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Packages qw/script_ok $PIP_INSTALL $PYTHON/;
+use NgxQueues::Packages qw/pip_install script_ok/;
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Server;
+use NgxQueues::Toolchains 'python_env';
 use NgxQueues::Version 'current_version';
 
 my $top = $NgxQueues::Process::top;
@@ -112,11 +113,13 @@ my %source = (wheel => "clients/ngx_queues-$version-py3-none-any.whl",
               editable => '--editable=repository/src/clients/python',
               git => "git+file://$dir/repository#subdirectory=src/clients/python");
 
+my ($python, $pip_install) = (python_env(), pip_install());
+
 for my $name (sort keys %source) {
     like(script_ok("pip installs from $name", $dir, <<"END"), qr/^ran 7$/m, 'and runs a job');
-$PYTHON -m venv --without-pip from-$name
+$python -m venv --without-pip from-$name
 . from-$name/bin/activate
-$PIP_INSTALL '$source{$name}'
+$pip_install '$source{$name}'
 python3 job.py
 END
 }

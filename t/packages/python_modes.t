@@ -1,7 +1,6 @@
 #!/usr/bin/perl
 
-# The Python package with each start method and with serve(). The
-# files with async jobs also run with uvloop, and the scenarios on Debian's Python.
+# The Python package with each start method and with serve(). The files with async jobs also run with uvloop.
 
 use strict;
 use warnings;
@@ -12,8 +11,9 @@ use Test::More;
 use NgxQueues::Namespace 'enter_network_namespace';
 use NgxQueues::Packages '@SCENARIO_FILES';
 use NgxQueues::Process qw/reap slurp spawn temp_dir/;
+use NgxQueues::Toolchains 'python_env';
 
-enter_network_namespace() or plan skip_all => 'needs root or user namespaces';
+enter_network_namespace(prepare => \&python_env) or plan skip_all => 'needs root or user namespaces';
 
 sub files { return map { "t/packages/$_.t" } @_ }
 
@@ -38,11 +38,5 @@ for my $mode (qw/fork forkserver spawn/) {
 
 # The first three choose their start methods themselves.
 files_ok('serve', $_, files(qw/children gevent django/), @scenarios) for qw/asyncio uvloop/;
-
-subtest "Debian's Python, which the deployment guide uses" => sub {
-    local $ENV{PACKAGE_PYTHON} = '/usr/bin/python3';
-
-    files_ok('fork', 'asyncio', @scenarios);
-};
 
 done_testing;

@@ -7,8 +7,8 @@ use warnings;
 
 use parent 'NgxQueues::Postgresql';
 
-use NgxQueues::Packages qw/$PYTHON/;
 use NgxQueues::Process qw/slurp spawn temp_dir/;
+use NgxQueues::Toolchains 'python_env';
 use NgxQueues::Wait;
 
 our $EXAMPLE = "$NgxQueues::Process::top/docs/examples/outbox";
@@ -21,7 +21,7 @@ sub new {
     my $self = $class->SUPER::new;
 
     %$self = (%$self, server => $server, relay_log => temp_dir() . '/relay',
-              python => $PYTHON, program => "$EXAMPLE/relay.py", %options);
+              program => "$EXAMPLE/relay.py", %options);
     $self->create_table;
 
     return $self;
@@ -41,7 +41,7 @@ sub relay {
     return spawn({ out => $self->{relay_log}, env => {
         DATABASE_URL => $self->url, QUEUES_URL => $self->{server}->url,
         QUEUES_KEY => $self->{server}->key, QUEUES_PROJECT => 'o/p', %env,
-    } }, @$self{qw/python program/});
+    } }, python_env(), $self->{program});
 }
 
 sub logged { return slurp($_[0]{relay_log}) }

@@ -2,8 +2,7 @@ package NgxQueues::Packages;
 
 # Drives the packages of src/clients through t/packages/driver.*, so that one
 # scenario tests both. LANGUAGES=node or LANGUAGES=python selects one,
-# ONLY=PATTERN selects scenarios, and PACKAGE_PYTHON=FILE another interpreter than
-# that of t/tools/python_env.
+# and ONLY=PATTERN selects scenarios.
 # PYTHON_MODE is a start method, or "serve". PYTHON_LOOP=uvloop installs that event loop.
 # CHECK_IN_MS shortens the time between check-ins.
 #
@@ -31,25 +30,18 @@ use NgxQueues::Api 'expect';
 use NgxQueues::Process qw/spawn gone reap slurp spurt temp_dir/;
 use NgxQueues::Relay;
 use NgxQueues::Seed 'seed';
+use NgxQueues::Toolchains qw/python_bin python_env/;
 use NgxQueues::Wait;
 
-our @EXPORT_OK = qw/page_script relay_locations scenario script_ok unittest_ok
-                    @LANGUAGES @SCENARIO_FILES $PIP_INSTALL $PYTHON $PYTHON_BIN %PYTHON_ENV/;
+our @EXPORT_OK = qw/page_script pip_install relay_locations scenario script_ok unittest_ok
+                    @LANGUAGES @SCENARIO_FILES %PYTHON_ENV/;
 
 my $top = $NgxQueues::Process::top;
 my $projects = 0;
 
 our @LANGUAGES = split ' ', $ENV{LANGUAGES} // 'node python';
-our $PYTHON_BIN = qx{$top/t/tools/python_env} =~ s/\n//r or die "t/tools/python_env failed\n";
-our $PYTHON = $ENV{PACKAGE_PYTHON} // "$PYTHON_BIN/python";
 our %PYTHON_ENV = (PYTHONPATH => python_path($top), PYTHONDONTWRITEBYTECODE => '',
                    PYTHONPYCACHEPREFIX => "$top/build/pycache");
-
-# Installs into the active virtual environment. It borrows pip and flit_core, so it
-# needs no package index, and saves the seconds that it takes to install them.
-
-our $PIP_INSTALL = 'PYTHONPATH=' . (glob "$PYTHON_BIN/../lib/python3*/site-packages")[0]
-                   . ' python3 -m pip install --no-index --no-build-isolation --no-compile';
 
 # The main scenarios, which python_modes.t and t/compat repeat.
 
@@ -66,6 +58,14 @@ sub python_path {
 
     return join ':', "$tree/src/clients/python",
                 $ENV{PYTHON_LOOP} ? "$top/t/packages/with_$ENV{PYTHON_LOOP}" : ();
+}
+
+# The command that installs into the active virtual environment. It borrows pip and flit_core, so
+# it needs no package index, and saves the seconds that it takes to install them.
+
+sub pip_install {
+    return 'PYTHONPATH=' . (glob python_bin() . '/../lib/python3*/site-packages')[0]
+           . ' python3 -m pip install --no-index --no-build-isolation --no-compile';
 }
 
 sub scenario {
@@ -137,7 +137,7 @@ sub unittest_ok {
     my $dir = temp_dir();
     my %env = (%PYTHON_ENV, PYTHONPATH => python_path($top), QUEUES_URL => $server->url,
                QUEUES_KEY => $server->key, QUEUES_PROJECT => 'o/p', SEED => seed(), TMPDIR => $dir);
-    my $pid = spawn({ out => "$dir/out", env => \%env }, $PYTHON, "$top/t/packages/python/$name.py", '-v');
+    my $pid = spawn({ out => "$dir/out", env => \%env }, python_env(), "$top/t/packages/python/$name.py", '-v');
 
     return Test::More::ok(reap($pid, 90, "$dir/out") == 0 && slurp("$dir/out") =~ /^Ran [1-9]/m, $name)
            || Test::More::diag(slurp("$dir/out"));
@@ -157,13 +157,13 @@ sub new {
     open $self->{out}, '+>', "$dir/out" or die "$dir/out: $!\n";
     $self->{in}->autoflush(1);
 
-    my %command = (node => ['node', "$TREE/t/packages/driver.mjs"],
-                   python => [$PYTHON, "$TREE/t/packages/driver.py"]);
+    my @command = $language eq 'node' ? ('node', "$TREE/t/packages/driver.mjs")
+                                      : (python_env(), "$TREE/t/packages/driver.py");
 
     $self->{pid} = spawn({ out => "$dir/out", env => {
         %PYTHON_ENV, PYTHONPATH => python_path($TREE),
         QUEUES_URL => $server->url, QUEUES_KEY => $server->key, %env,
-    } }, 'sh', '-c', 'exec "$@" <"$0/in" 2>>"$0/log"', $dir, @{ $command{$language} });
+    } }, 'sh', '-c', 'exec "$@" <"$0/in" 2>>"$0/log"', $dir, @command);
 
     return $self;
 }

@@ -1,17 +1,18 @@
 package NgxQueues::Toolchains;
 
 # Builds the programs of t/interop, with their libraries from Maven Central, the Go
-# module proxy or PyPI. The results stay in build/interop.
+# module proxy or PyPI. The results stay in build/interop and build/python.
 #
 #     my $classpath = maven_build('t/interop/sqs/java');       # pom.xml
 #     my $bin = go_build('t/interop/sqs/go');                  # go.mod
 #     my $python = python_env('t/interop/sqs/python');         # requirements.txt
 #
-# Further arguments copy files or folders into the project, such as an example of
-# the manual: go_build(FOLDER, 'docs/examples/sqs/worker.go' => 'worker/main.go').
+# Further arguments copy files or folders into a Maven or Go project, such as an example
+# of the manual: go_build(FOLDER, 'docs/examples/sqs/worker.go' => 'worker/main.go').
 
 use strict;
 use warnings;
+use feature 'state';
 
 use Exporter 'import';
 use Fcntl 'LOCK_EX';
@@ -20,7 +21,7 @@ use File::Path qw/make_path remove_tree/;
 
 use NgxQueues::Process qw/spawn reap slurp temp_dir/;
 
-our @EXPORT_OK = qw/maven_build go_build python_env output_of @JAVA/;
+our @EXPORT_OK = qw/maven_build go_build python_env python_bin output_of @JAVA/;
 
 # These options reduce the CPU time of a short run.
 
@@ -57,14 +58,22 @@ sub go_build {
 }
 
 
+# Returns the interpreter. The default folder is t/packages.
+
 sub python_env {
-    my $dir = copy_project(@_);
+    my $folder = shift // 't/packages';
 
-    run_in($dir, qw/python3 -m venv venv/);
-    run_in($dir, qw{venv/bin/pip install --disable-pip-version-check -r requirements.txt});
+    state %bin;
 
-    return "$dir/venv/bin/python";
+    $bin{$folder} ||= qx{$top/t/tools/python_env $folder} =~ s/\n//r or die "t/tools/python_env failed\n";
+
+    return "$bin{$folder}/python";
 }
+
+
+# The folder with the programs of the default environment
+
+sub python_bin { return dirname(python_env()) }
 
 
 # Runs a program to its end. If it fails, its output ends with its wait status.
