@@ -244,6 +244,21 @@ class Functions(WithQueue, unittest.TestCase):
         self.assertEqual(process.stdout, "ran\n", process.stderr)
         self.assertIn("run() needs a Unix system", process.stderr)
 
+    def test_the_import_loads_no_slow_module(self):
+        output = subprocess.check_output([sys.executable, "-Sc", """if True:
+            import sys, ngx_queues
+            print(*sys.modules)"""], text=True)
+        self.assertEqual({"asyncio", "multiprocessing", "ngx_queues"}
+                         & set(output.split()), {"ngx_queues"})
+
+    def test_an_older_python_gets_the_required_version(self):
+        process = subprocess.run([sys.executable, "-c", """if True:
+            import sys
+            sys.version_info = 3, 14, 9
+            import ngx_queues"""], capture_output=True, text=True)
+        self.assertIn("ImportError: ngx_queues needs Python 3.15",
+                      process.stderr)
+
 
 if __name__ == "__main__":
     main()
