@@ -20,10 +20,6 @@ my $shell = $guides->shell;
 my $folder = $shell->etc . 'conf.d';
 my $redis_conf = $shell->dir . '/redis.conf';
 
-# Debian's Python has the SQS clients.
-
-symlink '/usr/bin/python3', $shell->dir . '/bin/python3' or die "symlink: $!\n";
-
 # Debian's redis.conf if it is readable and unchanged, otherwise Redis's defaults
 
 my $stock = slurp('/etc/redis/redis.conf');
@@ -70,6 +66,10 @@ ok($after->{ok}, 'its fixes satisfy it') or diag($after->{out});
 like(slurp($redis_conf), qr/^maxmemory 1gb$/m, 'and are saved');
 
 $guides->follow_all(folder => $folder, master => $server->pid, prefix => $server->dir);
+
+# Debian's Python has the SQS clients.
+
+symlink '/usr/bin/python3', $shell->dir . '/bin/python3' or die "symlink: $!\n";
 
 # t/docs/guides_sqs.t also runs the slower programs, such as the Celery worker
 
