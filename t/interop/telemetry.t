@@ -26,7 +26,7 @@ delete @ENV{ grep { /^(?:SENTRY|OTEL)_/ } keys %ENV };
 for my $sdk (qw/sentry2 sentry3/) {
     my $python;
 
-    for my $mode (grep { "$sdk, $_" =~ ($ENV{ONLY} // '.') } qw/fork forkserver serve/) {
+    for my $mode (grep { "$sdk, $_" =~ ($ENV{ONLY} // '.') } qw/fork spawn serve/) {
         $python //= python_env("t/interop/telemetry/$sdk");
 
         like(output_of('env', "PYTHON_MODE=$mode", 'no_proxy=*', $python, "$top/t/interop/telemetry/checks.py",

@@ -64,7 +64,7 @@ sub connections {
     return scalar grep { $is_tcp{ readlink($_) // '' } } glob "/proc/$pid/fd/*";
 }
 
-for my $method (qw/fork forkserver spawn/) {
+for my $method (qw/fork spawn/) {
     subtest $method => sub {
         new_project();
 
@@ -113,7 +113,7 @@ for my $method (qw/fork forkserver spawn/) {
     } or diag(slurp($log) =~ s/x{100,}//r);
 }
 
-for my $method (qw/fork forkserver spawn/) {
+for my $method (qw/fork spawn/) {
     new_project();
 
     my $drained = send_job('in_transaction');

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# Forked processes share no connection: with SQLAlchemy on PostgreSQL, and under uWSGI.
+# Processes share no connection: with psycopg and SQLAlchemy on PostgreSQL, and under uWSGI.
 
 use strict;
 use warnings;
@@ -24,7 +24,25 @@ my %env = (%PYTHON_ENV, PYTHONPATH => "$PYTHON_ENV{PYTHONPATH}:$NgxQueues::Proce
 my $postgresql = NgxQueues::Postgresql->new;
 my $url = $postgresql->url =~ s/:/+psycopg:/r;
 
-for my $method (qw/fork forkserver spawn/) {
+for my $method (undef, 'forkserver') {
+    my $name = $method // 'the default';
+    my $out = temp_dir() . '/out';
+
+    reap(spawn({ out => $out, env => { %env, DATABASE_URL => $postgresql->url } },
+               python_env(), "$NgxQueues::Process::top/t/packages/psycopg_worker.py", $method // ()), 120);
+
+    my $run = decode_json((slurp($out) =~ /^(\{.*)/m)[0] // die slurp($out));
+    my %users;
+
+    $users{ $_->{session} }{ $_->{process} } = 1 for @{ $run->{jobs} };
+
+    is_deeply([ map { $_->{row} } @{ $run->{jobs} } ], [ 0 .. 99 ],
+              "$name: 100 jobs read their own rows from a module's connection") or diag(slurp($out));
+    is(scalar(grep { keys %$_ > 1 } values %users), 0, 'no connection is shared');
+    is($run->{method}, $method, "the application's own start method stays");
+}
+
+for my $method (qw/fork spawn/) {
     my $out = "$dir/$method";
 
     reap(spawn({ out => $out, env => { %env, START_METHOD => $method, DATABASE_URL => $url } },
@@ -68,6 +86,17 @@ while (@bodies < @paths) {
 is_deeply(\@bodies, \@paths, 'under uWSGI, 120 requests get their own results');
 
 stop($uwsgi, 'TERM', 20);
+
+$uwsgi = spawn({ out => "$dir/embedded", env => \%env }, python_bin() . '/pyuwsgi',
+               qw/--enable-threads --lazy-apps --die-on-term --module uwsgi_worker/, '--socket', "$dir/socket");
+
+$worker->call(queue => 'embedded', { finishedRetentionSeconds => 600 }, {});
+is($worker->call(result => 'embedded', $worker->call(send => 'embedded', 'double', { number => 4 }, {})->{messageId}),
+   8, 'a worker runs within uWSGI');
+ok(wait_for(sub { slurp("$dir/embedded") =~ /RuntimeError: An import in a worker's child has called run/ }),
+   'and its child starts no further worker') or diag(slurp("$dir/embedded"));
+
+stop($uwsgi, 'KILL', 20);
 $worker->crash;
 $server->finish;
 done_testing;

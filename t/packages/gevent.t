@@ -44,7 +44,6 @@ sub send_job {
 
 sub result { return $app->call(result => 'q', $_[0]) }
 
-# The patching breaks multiprocessing's own forkserver.
 for my $method (qw/fork spawn/) {
     subtest $method => sub {
         my $parent = start_worker($method);

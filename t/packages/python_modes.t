@@ -31,7 +31,7 @@ sub files_ok {
 
 my @scenarios = (files(qw/options polls/), @SCENARIO_FILES);
 
-for my $mode (qw/fork forkserver spawn/) {
+for my $mode (qw/fork spawn/) {
     files_ok($mode, 'asyncio', files('python'), @scenarios);
     files_ok($mode, 'uvloop', files('python'));
 }

@@ -61,7 +61,6 @@ gc.freeze()
 def main():
     method = os.environ["START_METHOD"]
     multiprocessing.set_start_method(method)
-    multiprocessing.set_forkserver_preload([__name__])
     queue = Queue(method, finished_retention_seconds=600)
     worker = Worker(queue, concurrency=4, handlers={
         "query": {"run": query, "attempts": 1, "timeout_seconds": 20}})

@@ -25,7 +25,8 @@ FILES = {
         from django.core.management import execute_from_command_line
 
         if __name__ == "__main__":
-            multiprocessing.set_start_method(os.environ["PYTHON_MODE"])
+            if method := os.environ["PYTHON_MODE"]:
+                multiprocessing.set_start_method(method)
             execute_from_command_line()
     """,
     "settings.py": """
@@ -70,7 +71,7 @@ class Project(unittest.TestCase):
         with path.open("a") as file:
             print(textwrap.dedent(text), file=file)
 
-    def manage(self, *arguments, method="forkserver"):
+    def manage(self, *arguments, method=""):
         return start_python(
             self, "manage.py", *arguments, cwd=self.root, env=os.environ | {
                 "DJANGO_SETTINGS_MODULE": "settings", "PYTHON_MODE": method})
@@ -100,7 +101,7 @@ class Project(unittest.TestCase):
         """).wait(), 0)
 
     def test_a_child_has_no_other_receivers(self):
-        self.manage("queues_worker", "--skip-checks", method="spawn")
+        self.manage("queues_worker", "--skip-checks")
         self.assertEqual(self.value_of("store.reports.build"), ["audit.tasks"])
 
     def test_a_childs_tasks_share_its_caches_but_not_their_language(self):
@@ -117,7 +118,7 @@ class Project(unittest.TestCase):
                 translation.activate("de")
                 return [language, len(seen), len(set(map(id, seen)))]
         """)
-        self.manage("queues_worker", "--concurrency", "1", method="spawn")
+        self.manage("queues_worker", "--concurrency", "1")
         self.assertEqual([self.value_of("store.tasks.greet") for _ in "ab"],
                          [["en-us", 1, 1], ["en-us", 2, 1]])
 
@@ -130,7 +131,7 @@ class Project(unittest.TestCase):
                 await asyncio.sleep(0.01)
                 return type(asyncio.get_running_loop()).__module__
         """)
-        for method in "fork", "forkserver", "spawn":
+        for method in "fork", "spawn":
             worker = self.manage("queues_worker", method=method)
             for _ in range(3):
                 self.assertIn(LOOP, self.value_of("store.tasks.name_loop"))

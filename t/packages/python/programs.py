@@ -3,6 +3,8 @@
 import logging
 import multiprocessing
 import os
+import signal
+import subprocess
 import sys
 import tempfile
 import threading
@@ -69,6 +71,32 @@ def exit_with_an_ordinary_thread():
     print("The main thread ends", flush=True)
 
 
+def run_embedded(prefix):
+    sys.executable, sys.exec_prefix = "/bin/false", prefix
+    multiprocessing.set_start_method("spawn", force=True)
+    multiprocessing.set_executable(sys.executable)
+    worker.run()
+
+
+def run_frozen(*arguments):
+    sys.frozen = True
+    multiprocessing.set_start_method("spawn", force=True)
+    multiprocessing.set_executable("/bin/false")
+    worker.run()
+
+
+@worker.task
+def run_another_worker():
+    inner = Worker(exports, {"stop": stop_parent})
+    exports.send("stop")
+    inner.run()
+    return "stopped"
+
+
+def stop_parent(job):
+    os.kill(os.getppid(), signal.SIGTERM)
+
+
 def result(queue, sent):
     return queue.result(sent["message_id"])
 
@@ -96,6 +124,26 @@ class Programs(unittest.TestCase):
         export = worker_pid.using(queue=exports).using(attempts=1).send()
         self.assertEqual([result(emails, email), result(exports, export)],
                          [mailer.pid, exporter.pid])
+
+    def error_of(self, function, *arguments):
+        process = self.start(function, *arguments, stderr=subprocess.PIPE)
+        return process.communicate(timeout=60)[1].decode()
+
+    def test_an_embedded_python_finds_its_interpreter(self):
+        self.assertIn("sys.executable is '/bin/false', and /none/bin/python3.",
+                      self.error_of(run_embedded, "/none"))
+        process = self.start(run_embedded, sys.exec_prefix)
+        self.assertEqual(result(emails, worker_pid.send()), process.pid)
+
+    def test_a_frozen_programs_processes_start_no_worker(self):
+        for argument in ("--multiprocessing-fork",
+                         "from multiprocessing.resource_tracker import main"):
+            self.assertIn("must call multiprocessing.freeze_support()",
+                          self.error_of(run_frozen, argument))
+
+    def test_a_handler_can_run_a_worker(self):
+        self.start(run, "emails")
+        self.assertEqual(result(emails, run_another_worker.send()), "stopped")
 
     def finish_a_job_after(self, text, function):
         gate, marker = (emails.send(name, delay_seconds=600)["message_id"]
