@@ -51,6 +51,18 @@ class Package(unittest.TestCase):
         self.assertEqual(in_child(connections_for_a_send), "1")
         self.assertEqual(connections_for_a_send(), 0)
 
+    def test_an_update_has_only_the_nulls_that_remove_a_setting(self):
+        Queue(self.queue.name, max_backlog=5, schedules=[
+            {"name": "a", "cron": "@yearly"}], rate_limit={"messages": 1},
+            retry_policy={"delays_seconds": [1]}).configure()
+        queue = Queue(self.queue.name, max_backlog=None, delay_seconds=None,
+                      rate_limit=None, redrive_policy=None, retry_policy=None,
+                      schedules=None)
+        with mock.patch.object(queue, "_request", wraps=queue._request) as sent:
+            queue.configure()
+        self.assertEqual(sent.call_args.args, ("PATCH", "", dict.fromkeys(
+            ["rateLimit", "redrivePolicy", "retryPolicy", "schedules"])))
+
     def test_a_fork_shares_no_slot(self):
         with mock.patch.object(_http, "REUSE_SLOT_SECONDS", 600):
             used = _http.Idempotency()
