@@ -2,9 +2,11 @@
 
 import asyncio
 import contextlib
+import copy
 import datetime
 import gc
 import os
+import pickle
 import subprocess
 import sys
 import unittest
@@ -16,14 +18,14 @@ from asgiref.sync import async_to_sync, sync_to_async
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import execute_from_command_line
-from django.db import connections, transaction
+from django.db import connections, models, transaction
 from django.tasks import default_task_backend as backend, signals
 from django.tasks.exceptions import TaskResultDoesNotExist
 from django.test import override_settings
 from django.utils import timezone
 
 from helpers import until
-from ngx_queues import PermanentError, Queue, Worker
+from ngx_queues import PermanentError, Queue, QueuesError, Worker
 from ngx_queues._http import Client
 
 
@@ -120,7 +122,7 @@ class Backend(unittest.TestCase):
 
     def test_the_duration_of_a_failure(self):
         result = self.finish(tasks.fail.enqueue(True))
-        record = Queue("default").get(result.id.partition(":")[2])
+        record = Queue("default").get(result.id.split(":")[1])
         record.update(sent_at="2030-01-01T00:00:00Z",
                       finished_at="2030-01-01T00:00:05Z")
         for record["run_milliseconds"], seconds in (1_500, 1.5), (5_900, 5):
@@ -172,7 +174,7 @@ class Backend(unittest.TestCase):
 
     def test_on_commit(self):
         with with_options(on_commit=False), transaction.atomic():
-            self.assertRegex(tasks.repeat.enqueue().id, "^default:.{36}$")
+            self.assertRegex(tasks.repeat.enqueue().id, "^default:.{36}:.{8}$")
         with transaction.atomic():
             tasks.repeat.enqueue()
             async_to_sync(tasks.repeat.aenqueue)()
@@ -186,6 +188,82 @@ class Backend(unittest.TestCase):
             self.assertEqual(kept.id, "")
         kept.refresh()
         self.assertEqual(Queue("default").request("GET")["totals"]["sent"], 2)
+
+    def test_an_unsent_id_can_be_read_but_not_saved(self):
+        class Export(models.Model):
+            task_id = models.CharField(max_length=63)
+
+            class Meta:
+                app_label = "shop"
+
+        def changed(id):
+            return Export(pk=row.pk, task_id=id)
+
+        with connections["default"].schema_editor() as editor:
+            editor.create_model(Export)
+        rows = Export.objects
+        row = rows.create(task_id="none")
+        for save in (lambda id: rows.create(task_id=id),
+                     lambda id: rows.update(task_id=id),
+                     lambda id: changed(id).save(),
+                     lambda id: rows.bulk_create([Export(task_id=id)]),
+                     lambda id: rows.bulk_update([changed(id)], ["task_id"])):
+            with (self.assertRaisesRegex(transaction.TransactionManagementError,
+                                         "no id until"), transaction.atomic()):
+                save(tasks.repeat.enqueue().id)
+
+        with transaction.atomic():
+            result = tasks.repeat.enqueue()
+            self.assertEqual([f"{result.id}", copy.deepcopy(result.id),
+                              pickle.loads(pickle.dumps(result.id))], [""] * 3)
+            self.assertEqual(copy.copy(result), result)
+            transaction.on_commit(lambda: rows.update(task_id=result.id))
+        self.assertEqual(backend.get_result(rows.get().task_id).status, "READY")
+
+    def test_only_the_whole_id_finds_a_result(self):
+        def check(id, status):
+            self.assertEqual(backend.get_result(id).status, status)
+            guess = id.rpartition(":")[0]
+            for token in "", ":", f":{own}", f":{id[-8:]}:", ":\udc80\xe9":
+                with self.assertRaises(TaskResultDoesNotExist):
+                    backend.get_result(guess + token)
+
+        for project in "o/guessed", "o/packed":
+            os.environ["QUEUES_PROJECT"] = project
+            own = tasks.repeat.enqueue().id[-8:]
+            for task, status in ((tasks.repeat, "SUCCESSFUL"),
+                                 (tasks.fail, "FAILED")):
+                enqueued = task.enqueue("a" * 3000)
+                check(enqueued.id, "READY")
+                self.finish(enqueued)
+                check(enqueued.id, status)
+
+    def test_a_job_without_a_token_needs_none(self):
+        for project in "o/tokenless", "o/packed":
+            os.environ["QUEUES_PROJECT"] = project
+            backend.worker().drain()
+            for name, status in ("repeat", "SUCCESSFUL"), ("fail", "FAILED"):
+                id = "default:" + Queue("default").send(
+                    f"shop.tasks.{name}", {"args": ["a" * 3000]})["message_id"]
+                self.assertEqual(self.finish(backend.get_result(id)).status,
+                                 status)
+                self.assertRaises(TaskResultDoesNotExist, backend.get_result,
+                                  f"{id}:12345678")
+
+    @with_options(queues={"default": {"content_based_deduplication": True,
+                                      "deduplication_window_seconds": 600}})
+    def test_a_duplicate_gets_the_first_id(self):
+        first = tasks.repeat.enqueue()
+        self.assertEqual(tasks.repeat.enqueue().id, first.id)
+        self.finish(first)
+        self.assertEqual(tasks.repeat.enqueue().id, first.id)
+        sent = Queue("default").send(
+            "shop.tasks.repeat", {"args": [1], "kwargs": {}})
+        self.assertEqual(tasks.repeat.enqueue(1).id,
+                         f"default:{sent['message_id']}")
+        with (mock.patch.object(Queue, "get", side_effect=QueuesError("down")),
+              self.assertLogs("ngx_queues", "WARNING")):
+            self.assertEqual(tasks.repeat.enqueue().id[:-8], first.id[:-8])
 
     def test_on_commit_follows_only_the_default_database(self):
         with transaction.atomic(using="other"):

@@ -158,12 +158,13 @@ class Project(unittest.TestCase):
             build.using(backend="queues").enqueue()
         """)
         self.assertEqual(sender.wait(), 0)
-        id = self.queue.request("GET", "/messages")["messages"][0]["messageId"]
+        [job] = self.queue.request("GET", "/messages")["messages"]
+        id, token = job["messageId"], job["attributes"]["django.token"]
         self.manage("queues_worker", "--backend", "queues")
         self.queue.result(id)
         reader = self.shell(f"""
             from django.tasks import task_backends
-            result = task_backends["queues"].get_result("default:{id}")
+            result = task_backends["queues"].get_result("default:{id}:{token}")
             assert result.return_value == ["urls", "audit.tasks"]
         """)
         self.assertEqual(reader.wait(), 0)

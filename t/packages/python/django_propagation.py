@@ -24,7 +24,7 @@ settings.configure(
 
 
 def request_of(result):
-    queue, id = result.id.split(":")
+    queue, id, _ = result.id.split(":")
     return Queue(queue).get(id)["attributes"].get("request")
 
 
