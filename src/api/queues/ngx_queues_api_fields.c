@@ -76,6 +76,52 @@ ngx_queues_api_blame(ngx_queues_api_t *api, ngx_queues_store_result_t *result,
 
 
 ngx_int_t
+ngx_queues_api_list_nulls(ngx_queues_api_input_t *object,
+    const ngx_queues_api_field_t *fields, ngx_str_t *nulls)
+{
+    u_char                       *list;
+    ngx_str_t                     key, path;
+    ngx_queues_api_input_t        in = { .api = object->api };
+    ngx_queues_base_json_iter_t   it;
+
+    in.parent = ngx_queues_api_as_parent(object);
+
+    ngx_queues_base_json_open(&it, &object->value);
+
+    while (ngx_queues_base_json_next(&it, &key, &in.value) == NGX_OK) {
+
+        if (!ngx_queues_api_absent(&in)) {
+            continue;
+        }
+
+        /* the key may have escapes, so use the table's name */
+
+        for (in.field = fields; in.field->read; in.field++) {
+            if (in.field->name.len
+                && object->policy->match(&key, (ngx_str_t *) &in.field->name))
+            {
+                break;
+            }
+        }
+
+        if (ngx_queues_api_path(&in, &path) != NGX_OK) {
+            return NGX_ERROR;
+        }
+
+        list = ngx_queues_api_alloc(in.api, nulls->len + path.len + 1);
+        if (list == NULL) {
+            return NGX_ERROR;
+        }
+
+        nulls->len = ngx_sprintf(list, "%V%V ", nulls, &path) - list;
+        nulls->data = list;
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_int_t
 ngx_queues_api_no_fields(ngx_queues_api_t *api)
 {
     static const ngx_queues_api_field_t  none[] = { ngx_queues_api_null_field };

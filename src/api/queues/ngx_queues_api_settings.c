@@ -255,7 +255,8 @@ ngx_queues_api_settings_read(ngx_queues_api_t *api,
     }
 
     if (queue == NULL) {
-        return NGX_OK;
+        return ngx_queues_api_list_nulls(&body, ngx_queues_api_settings_fields,
+                                         &settings->nulls);
     }
 
     ngx_queues_store_settings_complete(settings, 0);

@@ -159,6 +159,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_target_fields[] = {
                                 .flags = NGX_QUEUES_API_ALWAYS),
     ngx_queues_api_target_field("format", target_format, stored.body_format),
     ngx_queues_api_target_field("headers", headers, lines),
+    { ngx_string("headerNames"), ngx_queues_api_read_immutable,
+      .data = "is read-only; set \"target.headers\" instead" },
     ngx_queues_api_target_field("attributeHeaders", attribute_headers,
                                 stored.attribute_headers,
                                 .flags = NGX_QUEUES_API_ALWAYS),
@@ -283,20 +285,39 @@ ngx_int_t
 ngx_queues_api_subscription_change(ngx_queues_api_t *api,
     ngx_queues_api_target_t *target)
 {
+    ngx_str_t *nulls = &target->stored.nulls;
+
+    ngx_queues_api_input_t  body;
+
     target->stored.timeout = -1;
     target->stored.batch = -1;
     target->stored.concurrency = -1;
 
-    if (ngx_queues_api_read_body(api, &ngx_queues_api_strict, 1,
-                                 ngx_queues_api_subscription_changes, target)
+    if (ngx_queues_api_parse_body(api, &ngx_queues_api_strict, 1, &body)
+        != NGX_OK
+        || ngx_queues_api_read(&body, ngx_queues_api_subscription_changes,
+                               target)
+           != NGX_OK
+        || ngx_queues_api_list_nulls(&body, ngx_queues_api_subscription_changes,
+                                     nulls)
+           != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
+    if (ngx_queues_api_absent(&target->object)) {
+        return NGX_OK;
+    }
+
+    if (ngx_queues_api_read(&target->object, ngx_queues_api_target_fields,
+                            target)
         != NGX_OK)
     {
         return NGX_ERROR;
     }
 
-    return ngx_queues_api_absent(&target->object)
-           ? NGX_OK : ngx_queues_api_read(&target->object,
-                                          ngx_queues_api_target_fields, target);
+    return ngx_queues_api_list_nulls(&target->object,
+                                     ngx_queues_api_target_fields, nulls);
 }
 
 

@@ -48,6 +48,7 @@ typedef struct {
     ngx_str_t                 attribute_headers;   /* ngx_queues_store_target.h */
     ngx_str_t                 signature;
     ngx_str_t                 report_queue;  /* "u", its short id and UUID */
+    ngx_str_t                 nulls;         /* see redis/lib/nulls.lua */
 } ngx_queues_store_target_t;
 
 

@@ -61,6 +61,8 @@ ngx_queues_store_changes_encode(ngx_queues_encoder_t *encoder,
 {
     const ngx_queues_store_target_t *target = member;
 
+    ngx_queues_store_text_pair(encoder, "nulls", &target->nulls);
+
     if (target->url.len) {
         ngx_queues_store_text_pair(encoder, "url", &target->url);
     }

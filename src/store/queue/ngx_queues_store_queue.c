@@ -136,6 +136,12 @@ ngx_queues_changes_encode(ngx_queues_encoder_t *encoder,
 
     static const ngx_str_t  dead_letter = ngx_string("dlq");
     static const ngx_str_t  max_receives = ngx_string("mrc");
+    static const ngx_str_t  nulls = ngx_string("nulls");
+
+    if (settings->nulls.len) {
+        ngx_queues_encode_text(encoder, &nulls);
+        ngx_queues_encode_text(encoder, &settings->nulls);
+    }
 
     for (i = 0; i < NGX_QUEUES_STORE_NSETTINGS; i++) {
         if (!ngx_queues_setting_given(settings, i)) {

@@ -14,7 +14,8 @@ const ngx_queues_function_t  ngx_queues_store_worker_check_in_function = {
         ngx_queues_column(ngx_queues_store_check_in_t, worker.name, TEXT),
         ngx_queues_column(ngx_queues_store_check_in_t, worker.concurrency, INT),
         ngx_queues_column(ngx_queues_store_check_in_t, worker.running, INT),
-        ngx_queues_column(ngx_queues_store_check_in_t, has_schedules, FLAG)),
+        ngx_queues_column(ngx_queues_store_check_in_t, has_schedules, FLAG),
+        ngx_queues_column(ngx_queues_store_check_in_t, nulls, TEXT)),
     .reply = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_checked_in_t, is_listed, FLAG),
         ngx_queues_column(ngx_queues_store_checked_in_t, schedules_changed,

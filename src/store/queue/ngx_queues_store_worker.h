@@ -24,6 +24,7 @@ typedef struct {
     ngx_queues_store_worker_t  worker;
     ngx_uint_t                 has_schedules;
     ngx_queues_list_t          entries;
+    ngx_str_t                  nulls;         /* see redis/lib/nulls.lua */
 } ngx_queues_store_check_in_t;
 
 

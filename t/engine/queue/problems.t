@@ -282,7 +282,7 @@ scenario 'no workers' => sub {
     minutes(2);
     is(codes(), 'no_workers', 'none has');
     like(advice(), qr/^Start a worker/, 'no worker is listed');
-    named('worker_check_in', 0, "q$queue", qw/id running name 1 1 0/);
+    named('worker_check_in', 0, "q$queue", qw/id running name 1 1 0/, '');
     like(advice(), qr/^A worker has checked in/, 'one is');
     update(pa => 1);
     is(codes(), 'paused', 'a pause explains that');
