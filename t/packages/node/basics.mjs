@@ -20,6 +20,14 @@ it("import and require share their classes", () => {
   for (const name of Object.keys(required)) assert.equal(exported[name], required[name])
 })
 
+it("configure() removes a setting although another one is null", async () => {
+  const queue = newQueue({}, { retryPolicy: { delaysSeconds: [5] }, maxBacklog: 9 })
+  await queue.configure()
+  await new Queue(queue.name, { retryPolicy: null, maxBacklog: null }).configure()
+  const { retryPolicy, maxBacklog } = await queue.request("GET")
+  assert.deepEqual({ retryPolicy, maxBacklog }, { retryPolicy: null, maxBacklog: 9 })
+})
+
 it("bad arguments are named", async () => {
   const queue = newQueue()
   const run = () => {}
