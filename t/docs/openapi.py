@@ -28,11 +28,11 @@ def strict(node):
 
     node = {key: strict(value) for key, value in node.items()}
     for part in node.pop("allOf", []):
-        node.setdefault("properties", {}).update(part["properties"])
+        node.setdefault("properties", {}).update(part.get("properties", {}))
         node.setdefault("required", []).extend(part.get("required", []))
     if "x-extensible-enum" in node:
         node["enum"] = node["x-extensible-enum"]
-    if "properties" in node:
+    if "properties" in node and "anyOf" not in node:
         node["additionalProperties"] = False
     return node
 

@@ -46,8 +46,21 @@ def check_names():
             yield f"parameters.{name}: in Go, a schema has the same type name"
 
 
+def check_merged_forms(node, path):
+    enums = {}
+    for form in map(resolve, node.get("oneOf", []) + node.get("anyOf", [])):
+        for name, field, label in fields(form, path):
+            if name in node.get("properties", {}):
+                continue
+            if field.get("type") == "array" and not field.get("x-nullable"):
+                yield f"{label}: Spring sends it empty in the other forms"
+            if enums.setdefault(name, field.get("enum")) != field.get("enum"):
+                yield f"{label}: Spring accepts only one form's values"
+
+
 def check_schemas():
     for node, path in walk(DOCUMENT, "$"):
+        yield from check_merged_forms(node, path)
         for _, field, label in fields(node, path):
             if "default" in field:
                 yield f"{label}: a default makes it required in clients"

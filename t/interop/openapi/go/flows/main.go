@@ -79,8 +79,8 @@ func manageMessages() {
 		must(remove(queues.DeleteMessagesRequest{Keys: []string{"k"}}).Execute()).Deleted)
 
 	must(api.CreateQueue(ctx, org, project).CreateQueueRequest(queues.CreateQueueRequest{Name: "hooks"}).Execute())
-	fmt.Println("moved", must(api.RedriveMessages(ctx, org, project, "jobs").
-		RedriveRequest(queues.RedriveRequest{DestinationQueueId: queues.PtrString("hooks")}).Execute()).Moved)
+	all := queues.RedriveAllAsRedriveRequest(&queues.RedriveAll{DestinationQueueId: queues.PtrString("hooks")})
+	fmt.Println("moved", must(api.RedriveMessages(ctx, org, project, "jobs").RedriveRequest(all).Execute()).Moved)
 	fmt.Println("empty", len(must(api.ReceiveMessages(ctx, org, project, "jobs").Execute()).Messages))
 	fmt.Println("paused", must(api.PauseQueue(ctx, org, project, "jobs").Execute()).State,
 		must(api.GetQueue(ctx, org, project, "jobs").Execute()).Problems[0].Code)

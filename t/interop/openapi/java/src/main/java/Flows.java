@@ -1,20 +1,15 @@
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import org.openapitools.client.ApiClient;
-import org.openapitools.client.ApiException;
 import org.openapitools.client.api.DefaultApi;
 import org.openapitools.client.model.AckRequest;
 import org.openapitools.client.model.CreateQueueRequest;
 import org.openapitools.client.model.CreateSubscriptionRequest;
 import org.openapitools.client.model.DeleteMessagesRequest;
-import org.openapitools.client.model.Error;
-import org.openapitools.client.model.MessageBatch;
 import org.openapitools.client.model.OutgoingMessage;
 import org.openapitools.client.model.ReceiptResult;
 import org.openapitools.client.model.ReceiveRequest;
 import org.openapitools.client.model.ReceivedMessage;
-import org.openapitools.client.model.RedriveRequest;
 import org.openapitools.client.model.SendRequest;
 import org.openapitools.client.model.Subscription;
 import org.openapitools.client.model.SubscriptionSettings;
@@ -29,9 +24,7 @@ public final class Flows {
     private static String project;
 
     public static void main(String[] args) throws Exception {
-        ApiClient client = new ApiClient().setBasePath(args[0]).setReadTimeout(30_000);
-        client.setBearerToken(args[1]);
-        api = new DefaultApi(client);
+        api = Library.connect(args[0], args[1]);
         project = args[2];
 
         runJob();
@@ -40,17 +33,17 @@ public final class Flows {
 
         try {
             api.getQueue(ORG, project, "missing");
-        } catch (ApiException e) {
-            print("error", e.getCode(), Error.fromJson(e.getResponseBody()).getError());
+        } catch (Exception e) {
+            print("error", Library.describe(e));
         }
     }
 
-    private static void runJob() throws ApiException {
+    private static void runJob() throws Exception {
         CreateQueueRequest settings = new CreateQueueRequest()
             .name("jobs").finishedRetentionSeconds(600).finishedBodies(true);
         print("created", api.createQueue(ORG, project, settings, null).getName());
 
-        UUID id = send(new SendRequest(
+        UUID id = send(Library.single(
             new OutgoingMessage().body("first").attributes(Map.of("type", "mail")).delaySeconds(1)));
 
         ReceivedMessage message = api
@@ -62,20 +55,18 @@ public final class Flows {
             .receiptHandle(message.getReceiptHandle()).visibilityTimeoutSeconds(600);
         print("extended",
             api.changeMessageVisibility(new VisibilityRequest().addEntriesItem(entry)).getResults().get(0).getOk());
-        print("running", api.getMessage(ORG, project, "jobs", id, null).getMessage().getState());
+        print("running", Library.state(api.getMessage(ORG, project, "jobs", id, null)));
 
         List<ReceiptResult> results = api
             .acknowledgeMessages(new AckRequest().receiptHandles(List.of(message.getReceiptHandle(), "x")))
             .getResults();
         print("acknowledged", results.get(0).getOk(), results.get(1).getError());
-        print("finished", api.getMessage(ORG, project, "jobs", id, null).getFinishedJob().getState());
+        print("finished", Library.state(api.getMessage(ORG, project, "jobs", id, null)));
     }
 
-    private static void manageMessages() throws ApiException {
-        UUID id = send(new SendRequest(new MessageBatch()
-            .addMessagesItem(new OutgoingMessage().body("a"))
-            .addMessagesItem(new OutgoingMessage().body("b").key("k"))
-            .addMessagesItem(new OutgoingMessage().body("c"))));
+    private static void manageMessages() throws Exception {
+        UUID id = send(Library.batch(List.of(new OutgoingMessage().body("a"),
+            new OutgoingMessage().body("b").key("k"), new OutgoingMessage().body("c"))));
 
         print("peeked", api.peekMessages(ORG, project, "jobs", null, null, null, null).getMessages().size());
         print("deleted",
@@ -83,14 +74,14 @@ public final class Flows {
             api.deleteMessages(ORG, project, "jobs", new DeleteMessagesRequest().addKeysItem("k")).getDeleted());
 
         api.createQueue(ORG, project, new CreateQueueRequest().name("hooks"), null);
-        print("moved",
-            api.redriveMessages(ORG, project, "jobs", new RedriveRequest().destinationQueueId("hooks")).getMoved());
+        UUID last = Library.id(api.peekMessages(ORG, project, "jobs", null, null, null, null).getMessages().get(0));
+        print("moved", api.redriveMessages(ORG, project, "jobs", Library.redrive(List.of(last), "hooks")).getMoved());
         print("empty", api.receiveMessages(ORG, project, "jobs", null, null, null, null).getMessages().size());
         print("paused", api.pauseQueue(ORG, project, "jobs").getState(),
             api.getQueue(ORG, project, "jobs").getProblems().get(0).getCode());
     }
 
-    private static void subscribe(String endpoint) throws ApiException {
+    private static void subscribe(String endpoint) throws Exception {
         SubscriptionSettingsTarget target = new SubscriptionSettingsTarget()
             .url(endpoint).headers(Map.of("X-Token", "t"));
         Subscription created = api.createSubscription(ORG, project,
@@ -105,7 +96,7 @@ public final class Flows {
         print("listed", api.listQueues(ORG, project, null, "full", null, null).getQueues().size());
     }
 
-    private static UUID send(SendRequest request) throws ApiException {
+    private static UUID send(SendRequest request) throws Exception {
         return api.sendMessages(ORG, project, "jobs", request, null, null, null, null, null)
             .getMessages().get(0).getMessageId();
     }
