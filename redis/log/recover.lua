@@ -5,7 +5,7 @@ local Recover = ...
 local Lib, Project = require('lib.lib'), require('lib.project')
 local Report, Page = require('lib.report'), require('lib.page')
 local Lane, Log = require('log.lane'), require('log.log')
-local LogQueue = require('log.queue')
+local LogOptions, LogQueue = require('log.options'), require('log.queue')
 local call, format, match = redis.call, string.format, string.match
 local floor, max, min = math.floor, math.max, math.min
 
@@ -17,29 +17,6 @@ function Recover.lost(name, what)
 end
 
 
--- Mirrors ngx_queues_api_queen_configure().
-local function settings_of(name, json)
-    if not json or json == '' then
-        return Log.defaults(name)
-    end
-
-    local options = cjson.decode(json)
-    local retains = options.retentionEnabled
-
-    return {
-        lease = options.leaseTime > 0 and options.leaseTime or 60,
-        retry = options.retryLimit, delay = options.delayedProcessing,
-        window = options.windowBuffer, maxwait = options.maxWaitTimeSeconds,
-        ret = retains and options.retentionSeconds or 0,
-        cret = retains and options.completedRetentionSeconds or 0,
-        dlq = (options.deadLetterQueue or options.dlqAfterMaxRetries)
-              and 1 or 0,
-        enc = options.encryptionEnabled and 1 or 0,
-        dedup = options.dedupWindowSeconds, minpop = options.minPopWaitTime
-    }
-end
-
-
 -- Returns the field s of a lost state hash, or nothing if the log does not
 -- exist.
 function Recover.recover_plan(root, id)
@@ -48,7 +25,8 @@ function Recover.recover_plan(root, id)
 
     if name and call('HGET', Log.names(root), name) == id then
         Recover.lost(name, 'state hash; rebuilding it')
-        return Log.pack(0, id, name, settings_of(name, json))
+        return Log.pack(0, id, name, (json or '') == '' and Log.defaults(name)
+                                     or LogOptions.settings(json))
     end
 end
 

@@ -1,6 +1,5 @@
 
-// The options of a log. A change replaces all of them: what the form does not have is
-// sent as it was.
+// The options of a log. A form sends only its changes, and the server merges them.
 
 const OPTIONS = [
   ["leaseTime", "Lease time", "seconds", "300", "Time allowed to acknowledge popped messages. 0 means 60."],
@@ -64,8 +63,10 @@ function logFields(log) {
   }
 }
 
+// A node that cannot merge rejects the mode, and so resets nothing.
+
 const configureLog = (queue, { namespace, task, ...options }) =>
-  queen("POST", "/configure", "queen.use.configure", { body: { queue, namespace, task, options } })
+  queen("POST", "/configure", "queen.use.configure", { body: { queue, mode: "merge", namespace, task, options } })
 
 // The API has no age of a log's oldest message, so every reduction asks.
 
@@ -88,9 +89,8 @@ function editLog(page) {
   return editIn({
     title: `Options for ${shown}`, read: () => oneLog(page.name), form: logFields,
     async save({ changes, current }) {
-      const wanted = { namespace: current.namespace, task: current.task, ...current.options, ...changes }
-      await confirmLogRetention(current, wanted)
-      const { namespace, task, options } = await configureLog(page.name, wanted)
+      await confirmLogRetention(current, { ...current.options, ...changes })
+      const { namespace, task, options } = await configureLog(page.name, changes)
       page.changed({ ...current, namespace, task, options })
       return `Options for ${shown} saved.`
     },

@@ -59,8 +59,11 @@ is_deeply(options('orders'), {
 like($r->{out}, qr/^Namespace +n\nTask +other$/m, 'one label');
 like($r->{out}, qr/^Dead letters +off\nEncryption +on$/m, 'switches');
 
-logs(qw/configure orders --replace --lease-time 10/);
+like(logs(qw/configure orders --json --task/, '')->{out}, qr/"namespace":"n","task":""/, 'an empty label is removed');
+
+$r = logs(qw/configure orders --replace --lease-time 10 --json/);
 is_deeply(options('orders'), { %before, leaseTime => 10 }, '--replace');
+is($r->{json}[0]{namespace}, '', 'also resets the labels');
 
 # retention: one that was off does not begin to count with the other
 
@@ -74,6 +77,9 @@ $r = logs(qw/get kept/);
 like($r->{out}, qr/^Retention +2d\nCompleted retention +1h$/m, 'and of all');
 logs(qw/configure kept --lease-time 5/);
 is(options('kept')->{retentionSeconds}, 172800, 'it stays');
+$q->configure('kept', retentionEnabled => \0);
+logs(qw/configure kept --retention 0/);
+is(options('kept')->{completedRetentionSeconds}, 0, 'nor does 0 for the other start it');
 
 # what is refused
 

@@ -141,17 +141,23 @@ subtest 'a log' => sub {
 
     $queen->post('configure', '{"queue":"events","options":{"maxWaitTimeSeconds":1e3}}');
     needs_no_yes('logs configure events --max-wait-time 1000');
+    needs_yes('logs configure events --max-wait-time 999', 'older than 16m');
 };
 
 subtest 'a key that may not read the resource' => sub {
     for my $line ('queues update empty --retention 1d', 'queues update empty --finished-retention 1d',
                   'subs update reader --retention 1d', 'topics update kept --retention 1d',
-                  'logs configure events --replace --retention 1d')
+                  'logs configure events --replace --retention 1d', 'logs configure events --max-wait-time 1d',
+                  'logs configure events --retention 1d --completed-retention 0')
     {
         like(script("$line --key updater"), qr/^2 .*cannot read the age.*pass --yes/s, "$line needs --yes");
         like(script("$line --key updater --yes"), qr/^0 /, 'and works with it');
     }
 
+    like(script('logs configure events --completed-retention 1h --key updater --yes'),
+         qr/^[1-9] .*Pass both --retention and --completed-retention/s, 'one retention needs the other');
+    like($cli->ok(qw/logs configure events --lease-time 5 --key updater/)->{out}, qr/^Retention +1d$/m,
+         'other options of a log need no read');
     needs_no_yes('logs configure events --replace --key updater');
 };
 

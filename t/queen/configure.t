@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
 # Queues of the Queen API are configured and deleted: options come back as they
-# were written, replace all others, and act; what is refused.
+# were written, and act; what is refused.
 
 use strict;
 use warnings;
@@ -39,7 +39,7 @@ is_deeply($r->{json}{options}, \%defaults, 'the defaults');
 
 my $id = $r->{json}{queueId};
 
-# what is given comes back as it was written, and replaces all that was
+# what is given comes back as it was written
 
 my %given = (completedRetentionSeconds => 3600, deadLetterQueue => 'true',
              delayedProcessing => 2, dlqAfterMaxRetries => 'true',
@@ -60,7 +60,7 @@ for my $name (sort keys %given) {
     like($r->{body}, qr/[{,]"$name":\Q$given{$name}\E[,}]/, "$name comes back");
 }
 
-$r = configure('{"queue":"a.b","leaseTime":7,"retryLimit":null}');
+$r = configure('{"queue":"a.b","mode":"replace","leaseTime":7,"retryLimit":null}');
 is_deeply($r->{json}{options}, { %defaults, leaseTime => 7 },
           'options beside the name, others have their defaults again');
 
@@ -133,6 +133,29 @@ my @pushed = map { $q->push('keep', { transactionId => 't', payload => $_ }) }
     1, 2;
 
 is("@{[map { $_->{status} } @pushed]}", 'queued queued', 'no duplicates');
+
+# a request for another option leaves the encryption, the window and the labels
+
+configure({ queue => 'secret', namespace => 'shop', task => 'bill',
+            options => { encryptionEnabled => \1, dedupWindowSeconds => 86_400 } });
+$q->configure('secret', leaseTime => 60);
+
+my $redis = $s->redis->client;
+my $item = { transactionId => 'once', payload => 'confidential' };
+
+$q->push('secret', $item);
+unlike(join(' ', map { @{ $redis->call('HVALS', $_) } } @{ $redis->call('KEYS', '*:lm:*') }) || 'confidential',
+       qr/confidential/, 'the payload is encrypted');
+is(NgxQueues::Queen::data($q->messages(undef, namespace => 'shop')), 'confidential', 'a pop by label gets it');
+$s->redis->advance(3 * 3600);
+is(($q->push('secret', $item))[0]{status}, 'duplicate', 'its id is known for longer than an hour');
+
+my %changes = (retryLimit => 9, windowBuffer => 8, ttl => 7, priority => 6, maxSize => 5, leaseTime => 4);
+
+$q->client->wait_all([map { $q->client->start(POST => '/api/v1/configure', { queue => 'shared', $_ => $changes{$_} }) }
+                      sort keys %changes], 20);
+is_deeply($q->get('resources/queues/shared')->{json}{options}, { %defaults, %changes },
+          'concurrent requests lose nothing');
 
 # deleted: with all that it has
 

@@ -103,7 +103,7 @@ __DATA__
 
 === TEST 5: unsupported options, at either level, create no queue
 --- request eval
-[(map { ::post('configure', qq({"queue":"o","options":{"$_":"merge"}})),
+[(map { ::post('configure', qq({"queue":"o","options":{"$_":"other"}})),
         ::post('configure', qq({"queue":"o","$_":["x"],"options":{}})) }
       @::options),
  ::get('resources/queues/o')]

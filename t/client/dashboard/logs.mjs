@@ -140,12 +140,16 @@ export async function logs(t) {
   await dialog(page).getByLabel("Retry limit").fill("1")
   await dialog(page).getByLabel("Task").fill("bill")
   await dialog(page).getByLabel("Keep dead letters").uncheck()
+  await page.route(/\/configure$/, async (route) => {            // after the form's last read
+    await t.queen("POST", "/configure", { queue: "shop.orders", options: { priority: 8 } })
+    await route.continue()
+  }, { times: 1 })
   await inDialog(page, "Save").click()
   await t.said(page, /Options for shop.orders saved/)
   await within(page, "Options").getByText("messages are dropped").waitFor()
   const { options, ...log } = await t.queen("GET", "/resources/queues/shop.orders?limit=1")
   t.is([options.leaseTime, options.retryLimit, options.priority, options.deadLetterQueue, options.dlqAfterMaxRetries, log.namespace, log.task],
-    [60, 1, 7, false, false, "shop", "bill"], "what others changed meanwhile stays")
+    [60, 1, 8, false, false, "shop", "bill"], "what others changed meanwhile stays")
   await overtakeRefresh(t, page, /shop\.orders\?limit=1$/, async () => {
     await page.getByRole("button", { name: "Edit options" }).click()
     await dialog(page).getByLabel("Keep dead letters").check()

@@ -19,12 +19,11 @@ sub names { join ' ', @{ $r->call('ZRANGE', "$root:$_[0]", 0, -1) } }
 
 
 subtest 'made and changed' => sub {
-    my $made = log_configure('c', ns => 'shop', task => 'mail', lease => 7,
-                             opt => '{"leaseTime":7}');
+    my $made = log_configure('c', ns => 'shop', task => 'mail', lease => 7);
     my $q = log_q('c');
     is($made->[0], $q, 'Q');
     is($r->call('HGET', lkey('lq', $q), 'id'), $made->[1], 'UUID');
-    is($r->call('HGET', lkey('lq', $q), 'opt'), '{"leaseTime":7}', 'options');
+    is($r->call('HGET', lkey('lq', $q), 'opt'), log_options(lease => 7), 'options');
     is(names('lNS'), 'shop', 'the list of namespaces');
     is(names('lTS'), 'mail', 'and of tasks');
 
@@ -36,11 +35,11 @@ subtest 'made and changed' => sub {
 
     hints();
     is_deeply(log_configure('c', ns => 'shop', task => 'post', lease => 9),
-              $made, 'it is the same afterwards');
+              [@$made[0, 1], 'shop', 'post', log_options(lease => 9)], 'it is the same afterwards');
     is(hints(), 'd', 'who waits for labels is told');
     is(names('lTS'), 'post', 'a label without queues is forgotten');
     is(names('lT:post'), 'c', 'the new one has it');
-    is($r->call('HGET', lkey('lq', $q), 'opt'), '', 'options are replaced');
+    is($r->call('HGET', lkey('lq', $q), 'opt'), log_options(lease => 9), 'options are replaced');
     is(ids(log_pop('c', group => 'h', batch => 5)), '1 2', 'messages are there');
 
     log_pop('c', lane => 'none', wait => 1);
@@ -60,15 +59,15 @@ subtest 'made and changed' => sub {
 
 
 subtest 'wrong arguments' => sub {
-    my @args = ('w', 'llllllllllll', uuid(999), '', '', '{}', 300, 3, (0) x 5, 1, 0, 3600, 0);
+    my @args = ('w', 'llllllllllll', uuid(999), '', '', '{}', log_options(), 1, 1, 1);
     my $before = keys_left();
 
-    like(f('log_configure', @args[0 .. 15]), qr/^QUEUES ARGUMENT /, 'too few');
+    like(f('log_configure', @args[0 .. 8]), qr/^QUEUES ARGUMENT /, 'too few');
     like(f('log_configure', @args, 1), qr/^QUEUES ARGUMENT /, 'too many');
 
-    for my $i (6 .. 16) {
-        local $args[$i] = '-1';
-        like(f('log_configure', @args), qr/^QUEUES ARGUMENT /, "$i is wrong");
+    for my $name (log_options() =~ /"(?!retryDelay)(\w+)":\d/g) {
+        local $args[5] = qq({"$name":-1});
+        like(f('log_configure', @args), qr/^QUEUES ARGUMENT /, "$name is wrong");
     }
 
     local $args[1] = log_q('c');

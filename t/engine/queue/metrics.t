@@ -12,6 +12,7 @@ use Test::More;
 
 use lib "$FindBin::Bin/../../lib";
 use NgxQueues::Functions;
+use NgxQueues::Logs 'log_configure';
 use NgxQueues::Topics;
 
 NgxQueues::Functions::start();
@@ -458,7 +459,7 @@ subtest 'a queue that cannot be looked at' => sub {
 
 subtest 'nothing' => sub {
     for my $make (sub { create('q') }, sub { topic('t') },
-                  sub { f('log_configure', 'l', 'q00000000001', uuid(1), '', '', '', 60, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0) })
+                  sub { log_configure('l') })
     {
         fresh();
         is(page()->{nothing}, 1, 'nothing');

@@ -20,7 +20,7 @@ use NgxQueues::LogRecords;
 our @EXPORT = qw(log_push log_pop log_find log_ack log_items log_q log_hot
                  log_hot_set log_lane_set
                  log_configure log_set log_sound ids lkey log_group hashes
-                 pushes log_notice);
+                 pushes log_notice log_options);
 
 our $producer = 'me';
 
@@ -247,15 +247,30 @@ sub log_ack {
     return ref $reply eq 'ARRAY' ? "@$reply" : $reply;
 }
 
+# The options of Queen's configure, for the settings of a state hash
+
+sub log_options {
+    my (%o) = @_;
+    my %options = (
+        leaseTime => $o{lease} // 300, retryLimit => $o{retry} // 3, retryDelay => 1000,
+        delayedProcessing => $o{delay}, windowBuffer => $o{window},
+        retentionEnabled => 'true', retentionSeconds => $o{ret},
+        completedRetentionSeconds => $o{cret}, maxWaitTimeSeconds => $o{maxwait},
+        deadLetterQueue => $o{dlq} // 1 ? 'true' : 'false',
+        encryptionEnabled => $o{enc} ? 'true' : 'false',
+        dedupWindowSeconds => $o{dedup} // 3600, minPopWaitTime => $o{minpop},
+    );
+
+    return '{' . join(',', map { qq("$_":) . ($options{$_} // 0) } sort keys %options) . '}';
+}
+
 # makes a queue or replaces its settings
 
 sub log_configure {
     my ($name, %o) = @_;
-    my %default = (lease => 300, retry => 3, dlq => 1, dedup => 3600);
 
     return f('log_configure', $name, _candidate(), $o{ns} // '', $o{task} // '',
-             $o{opt} // '',
-             map { $o{$_} // $default{$_} // 0 } @fields[2 .. $#fields]);
+             '{}', log_options(%o), 0, 0, 0);
 }
 
 1;
