@@ -82,6 +82,11 @@ is(warning_for("\xef\xbb\xbfhush hush\r\n\r\n"), '', 'a file from Windows gets n
 is(rows(@update, qw/--signature svix --attribute-header X-Id=id/),
    'Attribute header: X-Id=id; Signature: svix; Report queue: reports', 'an update replaces');
 
+spurt($file, 'whsec_' . 'abcd' x 8);
+$cli->ok(@update, qw/--signature svix --signature-secret-file/, $file);
+like($cli->run(@update, qw/--signature svix/)->{err}, qr/would remove the stored secret/, 'but not an optional secret');
+ok($cli->ok(qw/subscriptions get events --json/)->{json}[0]{target}{signature}{partial}, 'which stays');
+
 $cli->ok(qw/queues delete reports --yes/);
 $cli->ok(qw/send events body/);
 ok((wait_for { $cli->ok(qw/queues get events/)->{out} =~ /For the report queue: queuectl/ }),

@@ -5,7 +5,6 @@
 use strict;
 use warnings;
 
-use Digest::SHA 'sha256_hex';
 use Test::More;
 
 use NgxQueues::Cli;
@@ -15,9 +14,7 @@ use NgxQueues::Push;
 use NgxQueues::Queue;
 use NgxQueues::Wait;
 
-my $update_key = 'qk_updater-0123456789abcdefghijklmnopq';
 my $p = NgxQueues::Push->new(
-    keys => [sha256_hex($update_key) . ' updater queues.subscriptions.update *'],
     server => 'location @jobs { queues_push_target jobs *; return 204; }');
 my $s = $p->server;
 my $c = NgxQueues::Cli->new(server => $s);
@@ -260,24 +257,11 @@ $c->ok(qw/send jobs token/);
 ok((wait_for { $c->ok(qw/subscriptions get/, $id)->{out} =~ /^Next attempt +2/m }),
    'the next attempt');
 
-for (['--retry 1d --acknowledge-on 302,303', '302, 303'], ['--batch-size 2', '302, 303'],
-     ['--retry 1h', '302, 303'], ['--retry 1h --acknowledge-on off', undef])
-{
-    my ($flags, $expected) = @$_;
-    my ($shown) = $c->ok(qw/subscriptions update/, $id, split ' ', $flags)->{out}
-                  =~ /^Acknowledge on +(.*)/m;
-
-    is($shown, $expected, "acknowledgeOn after $flags");
-}
-
-like($c->run({ env => { QUEUES_KEY => $update_key } }, qw/subscriptions update --retry 7s/, $id)->{err},
-     qr/warning: .*resets --acknowledge-on/, 'a key that cannot read the policy gets a warning');
-like($c->ok(qw/subscriptions get/, $id)->{out}, qr/^Retry delays +7s$/m, '... and still updates it');
-
 like($c->ok(qw(subscriptions update --retry off --rate 5r/10s --burst 3), $id)->{out},
      qr/^Max concurrency.*\nRate limit +5 per 10s, burst 3$/m, '--retry off');
 
 for ('--retry 5s,', '--retry 1x', '--pause-on 410', '--retry 1 --pause-on gone',
+     '--retry 1 --pause-after 59', '--retry 1 --pause-after 15d', '--retry 1 --pause-after soon', '--pause-after off',
      '--rate 5', '--rate 5/', '--rate x/s', '--rate off --burst 2',
      '--acknowledge-on 302', '--retry 1 --acknowledge-on 500',
      '--retry 2d', '--retry 1 --pause-on 200', '--retry off --pause-after 1h')

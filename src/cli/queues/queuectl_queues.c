@@ -1,5 +1,6 @@
 
 #include "../core/queuectl_retention.h"
+#include "queuectl_keep.h"
 #include "queuectl_queues.h"
 #include "queuectl_subscriptions.h"
 #include "../core/queuectl_fields.h"
@@ -19,9 +20,9 @@ static queuectl_exit_e queuectl_queues_update(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_delete(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_purge(queuectl_t *q);
 static queuectl_exit_e queuectl_queues_settings(queuectl_t *q,
-    queuectl_buf_t *body, int is_update);
+    queuectl_buf_t *body);
 static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
-    queuectl_buf_t *body, int is_update);
+    queuectl_buf_t *body);
 
 
 #define queuectl_setting_flag(member, label, ...)  { __VA_ARGS__ },
@@ -43,7 +44,7 @@ static queuectl_exit_e queuectl_queues_policy(queuectl_t *q,
     { "rate", 0, QUEUECTL_TEXT, "N/TIME",                                     \
       "Limit received messages, such as 100/m, or off (default: off)" },      \
     { "burst", 0, QUEUECTL_NUMBER, "N",                                       \
-      "With --rate: largest burst, 1-10000 (default: 1)" },                   \
+      "Largest burst of the rate limit, 1-10000 (default: 1)" },              \
     { "schedules-file", 0, QUEUECTL_TEXT, "FILE",                             \
       "JSON array that replaces all schedules (- for stdin)" }
 
@@ -179,7 +180,7 @@ const queuectl_command_t  queuectl_queues_commands[] = {
 
 
 static queuectl_exit_e
-queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body, int is_update)
+queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body)
 {
     queuectl_exit_e  rc;
 
@@ -192,44 +193,12 @@ queuectl_queues_settings(queuectl_t *q, queuectl_buf_t *body, int is_update)
     rc = rc ? rc : queuectl_subscription_policies(q, body);
     rc = rc ? rc : queuectl_schedules_read(q, body);
 
-    return rc ? rc : queuectl_queues_policy(q, body, is_update);
-}
-
-
-/* The API replaces a whole policy, so an update repeats what it does not set. */
-
-static void
-queuectl_queues_keep_policy(queuectl_t *q, queuectl_buf_t *policy)
-{
-    size_t             i;
-    queuectl_span_t    current, value;
-    queuectl_answer_t  a = { 0 };
-
-    static const char  *members[][2] = {
-        { "dead-letter-queue", "deadLetterQueueId" },
-        { "max-receive-count", "maxReceiveCount" },
-        { "on-expiry", "onExpiry" }
-    };
-
-    if (queuectl_queue_try_get(q, q->arguments[0], &a)
-        && queuectl_json_member(a.json, "redrivePolicy", &current))
-    {
-        for (i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
-            if (!queuectl_given(q, members[i][0])
-                && queuectl_json_member(current, members[i][1], &value))
-            {
-                queuectl_buf_member_json(policy, members[i][1], "");
-                queuectl_buf_add(policy, value.data, value.len);
-            }
-        }
-    }
-
-    queuectl_http_free(&a);
+    return rc ? rc : queuectl_queues_policy(q, body);
 }
 
 
 static queuectl_exit_e
-queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body, int is_update)
+queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body)
 {
     const char       *action;
     queuectl_buf_t    policy = { 0 };
@@ -239,6 +208,13 @@ queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body, int is_update)
         { "dead-letter-queue", "deadLetterQueueId", QUEUECTL_FIELD_TEXT },
         { "max-receive-count", "maxReceiveCount", QUEUECTL_FIELD_NUMBER },
         { NULL, NULL, 0 }
+    };
+
+    static const queuectl_kept_t  members[] = {
+        { "dead-letter-queue", "deadLetterQueueId" },
+        { "max-receive-count", "maxReceiveCount" },
+        { "on-expiry", "onExpiry" },
+        { NULL, NULL }
     };
 
     action = queuectl_text(q, "on-expiry");
@@ -268,10 +244,7 @@ queuectl_queues_policy(queuectl_t *q, queuectl_buf_t *body, int is_update)
     queuectl_buf_text(&policy, "{");
 
     rc = queuectl_fields(q, fields, NULL, NULL, &policy, NULL);
-
-    if (rc == QUEUECTL_OK && is_update) {
-        queuectl_queues_keep_policy(q, &policy);
-    }
+    rc = rc ? rc : queuectl_keep(q, "redrivePolicy", members, &policy);
 
     if (rc == QUEUECTL_OK
         && (policy.len == 1 || queuectl_given(q, "no-dead-letter-queue")))
@@ -317,7 +290,7 @@ queuectl_queues_create(queuectl_t *q)
         queuectl_buf_member_text(&body, "kind", "fifo");
     }
 
-    rc = queuectl_queues_settings(q, &body, 0);
+    rc = queuectl_queues_settings(q, &body);
     queuectl_buf_text(&body, "}");
 
     if (rc == QUEUECTL_OK) {
@@ -338,7 +311,7 @@ queuectl_queues_update(queuectl_t *q)
 
     queuectl_buf_text(&body, "{");
 
-    rc = queuectl_queues_settings(q, &body, 1);
+    rc = queuectl_queues_settings(q, &body);
 
     if (rc == QUEUECTL_OK && body.len == 1) {
         rc = queuectl_usage(q, "nothing to change; specify at least one "

@@ -5,8 +5,10 @@
  */
 
 #include "../core/queuectl_fields.h"
+#include "../text/queuectl_json.h"
 #include "../text/queuectl_out.h"
 #include "../text/queuectl_reader.h"
+#include "queuectl_keep.h"
 #include "queuectl_subscriptions.h"
 
 #include <errno.h>
@@ -16,6 +18,7 @@
 
 static queuectl_exit_e queuectl_target_signature(queuectl_t *q,
     queuectl_buf_t *target);
+static queuectl_exit_e queuectl_target_check_secret(queuectl_t *q);
 static void queuectl_target_warn_spaces(const char *flag, const char *secret);
 static queuectl_exit_e queuectl_target_headers(queuectl_t *q, const char *path,
     queuectl_buf_t *object);
@@ -117,12 +120,44 @@ queuectl_target_signature(queuectl_t *q, queuectl_buf_t *target)
 
     rc = queuectl_fields_text(q, "signature", "name", target);
 
+    if (rc == QUEUECTL_OK && !queuectl_given(q, "signature-secret-file")) {
+        rc = queuectl_target_check_secret(q);
+    }
+
     /* a secret that a customer chose can begin or end with a space */
 
     rc = rc ? rc : queuectl_subscription_read_secret(q, "signature-secret-file",
                                         "secret", QUEUECTL_READ_BODIES, target);
 
     queuectl_buf_text(target, "}");
+
+    return rc;
+}
+
+
+/*
+ * No response has a signature's secret, so an update cannot repeat it.
+ * "partial" marks an optional one, which the server would let it remove.
+ */
+
+static queuectl_exit_e
+queuectl_target_check_secret(queuectl_t *q)
+{
+    queuectl_exit_e    rc;
+    queuectl_span_t    stored;
+    queuectl_answer_t  a;
+
+    rc = queuectl_keep_read(q, &a);
+    stored = queuectl_json_get(queuectl_json_get(a.json, "target"),
+                               "signature");
+
+    if (queuectl_json_member_true(stored, "partial")) {
+        rc = queuectl_usage(q, "--signature would remove the stored secret: "
+                               "add --signature-secret-file, or first run the "
+                               "command with --no-signature");
+    }
+
+    queuectl_http_free(&a);
 
     return rc;
 }

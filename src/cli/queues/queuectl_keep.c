@@ -1,0 +1,85 @@
+
+#include "queuectl_keep.h"
+#include "queuectl_subscriptions.h"
+#include "../text/queuectl_json.h"
+
+#include <string.h>
+
+
+queuectl_exit_e
+queuectl_keep_read(queuectl_t *q, queuectl_answer_t *a)
+{
+    queuectl_buf_t      id = { 0 };
+    queuectl_exit_e     rc = QUEUECTL_OK;
+    queuectl_request_t  r = {
+        .method = "GET", .kind = q->command->group, .name = q->arguments[0]
+    };
+
+    memset(a, 0, sizeof(queuectl_answer_t));
+
+    if (strcmp(q->command->name, "update") != 0) {
+        return QUEUECTL_OK;
+    }
+
+    if (strcmp(r.kind, "subscriptions") == 0) {
+        rc = queuectl_subscription_id(q, &id);
+        r.name = id.data;
+    }
+
+    if (rc == QUEUECTL_OK && queuectl_http_send(q, &r, a) != QUEUECTL_OK
+        && a->status != 403)
+    {
+        rc = queuectl_http_failed(q, a);
+    }
+
+    queuectl_buf_free(&id);
+
+    return rc;
+}
+
+
+queuectl_exit_e
+queuectl_keep(queuectl_t *q, const char *policy, const queuectl_kept_t *members,
+    queuectl_buf_t *object)
+{
+    queuectl_buf_t          omitted = { 0 };
+    queuectl_exit_e         rc;
+    queuectl_answer_t       a;
+    const queuectl_kept_t  *kept;
+
+    for (kept = members; kept->flag; kept++) {
+        if (!queuectl_given(q, kept->flag)) {
+            queuectl_buf_print(&omitted, "%s--%s", omitted.len ? ", " : "",
+                               kept->flag);
+        }
+    }
+
+    if (omitted.len == 0) {
+        return QUEUECTL_OK;
+    }
+
+    rc = queuectl_keep_read(q, &a);
+
+    if (a.status == 403 && !queuectl_given(q, members[0].flag)) {
+        rc = queuectl_http_failed(q, &a);
+
+    } else if (a.status == 403) {
+        queuectl_error("warning: without the permission queues.%sget, --%s "
+                       "also resets %s.",
+                       strcmp(q->command->group, "queues") ? "subscriptions."
+                                                           : "",
+                       members[0].flag, omitted.data);
+    }
+
+    for (kept = members; kept->flag; kept++) {
+        if (!queuectl_given(q, kept->flag)) {
+            queuectl_json_copy(queuectl_json_get(a.json, policy), kept->member,
+                               object);
+        }
+    }
+
+    queuectl_http_free(&a);
+    queuectl_buf_free(&omitted);
+
+    return rc;
+}
