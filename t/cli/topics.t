@@ -182,6 +182,13 @@ is($r->{err}, "queuectl: one now pushes to $url\n", 'push-to');
 is($c->ok(qw/subs get one/)->{out} =~ /^(Push endpoint.*?)^Ack/ms ? $1 : '',
    "Push endpoint    $url\nOIDC token       a\@example.com (audience: shop)\n",
    'as it is kept');
+
+my @push_flags = qw/--oidc-account a@example.com --oidc-audience shop --no-wrapper --write-metadata/;
+
+is($c->ok(qw/subs push-to one/, $url, @push_flags)->{err}, "queuectl: one now pushes to $url\n",
+   'no warning if every setting is repeated');
+is($c->ok(qw/subs push-to one/, $url)->{err} =~ /warning: .* with: (.*)/ ? $1 =~ tr/"//dr : '', "@push_flags",
+   'a warning lists the removed settings');
 $c->ok(qw/subs push-to one none/);
 like($c->ok(qw/subs get one/)->{out}, qr/^Push endpoint +none/m, 'and pulled again');
 

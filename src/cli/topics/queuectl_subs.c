@@ -3,6 +3,7 @@
 
 #include "queuectl_subs.h"
 #include "../core/queuectl_retention.h"
+#include "../text/queuectl_json.h"
 
 #include <string.h>
 
@@ -159,11 +160,64 @@ queuectl_subs_detach(queuectl_t *q)
 }
 
 
+/*
+ * Lists the stored push settings that the flags omit.  They are not kept,
+ * because another endpoint must not get the tokens of the previous one.
+ */
+
+static void
+queuectl_subs_push_omitted(queuectl_t *q, queuectl_buf_t *flags)
+{
+    size_t              i;
+    queuectl_span_t     config, value;
+    queuectl_answer_t   a;
+    queuectl_request_t  r = {
+        .method = "GET", .pubsub = 1, .kind = "subscriptions",
+        .name = q->arguments[0], .no_retry = 1
+    };
+
+    static const struct {
+        const char  *flag;
+        const char  *object;
+        const char  *member;
+    } settings[] = {
+        { "oidc-account", "oidcToken", "serviceAccountEmail" },
+        { "oidc-audience", "oidcToken", "audience" },
+        { "no-wrapper", NULL, "noWrapper" },
+        { "write-metadata", "noWrapper", "writeMetadata" }
+    };
+
+    /* a key that may only update gets no list */
+
+    (void) queuectl_http_send(q, &r, &a);
+    config = queuectl_json_get(a.json, "pushConfig");
+
+    for (i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
+        value = settings[i].object
+                ? queuectl_json_get(config, settings[i].object) : config;
+
+        if (queuectl_given(q, settings[i].flag)
+            || !queuectl_json_member(value, settings[i].member, &value))
+        {
+            continue;
+        }
+
+        queuectl_buf_print(flags, " --%s", settings[i].flag);
+
+        if (queuectl_json_is_string(value)) {
+            queuectl_buf_print(flags, " %.*s", (int) value.len, value.data);
+        }
+    }
+
+    queuectl_http_free(&a);
+}
+
+
 static queuectl_exit_e
 queuectl_subs_push_to(queuectl_t *q)
 {
     const char       *url;
-    queuectl_buf_t    body = { 0 };
+    queuectl_buf_t    body = { 0 }, omitted = { 0 };
     queuectl_exit_e   rc;
 
     url = strcmp(q->arguments[1], "none") == 0 ? NULL : q->arguments[1];
@@ -172,8 +226,17 @@ queuectl_subs_push_to(queuectl_t *q)
     rc = queuectl_subs_push(q, url, &body);
     queuectl_buf_text(&body, "}");
 
+    if (rc == QUEUECTL_OK && url) {
+        queuectl_subs_push_omitted(q, &omitted);
+    }
+
     if (rc == QUEUECTL_OK) {
         rc = queuectl_subs_act(q, ":modifyPushConfig", &body, NULL);
+    }
+
+    if (rc == QUEUECTL_OK && omitted.len) {
+        queuectl_error("warning: this removed push settings. To restore them, "
+                       "repeat the command with:%s", omitted.data);
     }
 
     if (rc == QUEUECTL_OK && url) {
@@ -183,6 +246,7 @@ queuectl_subs_push_to(queuectl_t *q)
         queuectl_note(q, "%s now uses pull delivery", q->arguments[0]);
     }
 
+    queuectl_buf_free(&omitted);
     queuectl_buf_free(&body);
 
     return rc;
