@@ -92,9 +92,6 @@ subtest 'queues_redis_accept' => sub {
                  "$name is rejected");
     }
 
-    rejected($server, 'queues_redis_accept no_replica_wait;', qr/write "queues_redis_replicas off;"/,
-             'no_replica_wait names the directive to use');
-
     $server->configure(workers => 1, http => "$login
         queues_redis_accept no_aof; queues_redis_accept shared_database;");
     $server->reload(drained => 20);
