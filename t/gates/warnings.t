@@ -34,6 +34,9 @@ for my $case (
     [ "$target queues_wait o/p/app;", qr/no effect on push deliveries.*"max_concurrency=" of "queues_queue"/, 1 ],
     [ "$target queues_wait off;" ],
     [ $target ],
+    [ "$target if (\$args) { $first }" ],
+    (map { [ "$_ queues_wait o/p/app; if (\$args) { $first }", qr/no effect on push deliveries/, 1 ] }
+     $target, $target =~ s/\Q$first//r),
     [ "queues_wait o/p/app bypass=off; $first", qr/"bypass=off" .* no request waits/, 1 ],
     [ "queues_wait o/p/app; location /a/b { $first }" ],
     [ "queues_wait o/p/app; if (\$arg_a) { $first }" ],

@@ -40,28 +40,6 @@ ngx_queues_gate_find_upstream(ngx_conf_t *cf)
 }
 
 
-static ngx_uint_t
-ngx_queues_gate_is_push_target(ngx_conf_t *cf)
-{
-    ngx_http_conf_ctx_t *ctx = cf->ctx;
-
-    ngx_uint_t                 i;
-    ngx_queues_conf_main_t    *qmcf;
-    ngx_queues_conf_target_t  *targets;
-
-    qmcf = ngx_http_conf_get_module_main_conf(cf, ngx_queues_module);
-    targets = qmcf->push.targets.elts;
-
-    for (i = 0; i < qmcf->push.targets.nelts; i++) {
-        if (targets[i].ctx->loc_conf == ctx->loc_conf) {
-            return 1;
-        }
-    }
-
-    return 0;
-}
-
-
 void
 ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
     ngx_queues_conf_loc_t *qlcf)
@@ -73,6 +51,12 @@ ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
 
     clcf = ngx_http_conf_get_module_loc_conf(cf, ngx_http_core_module);
 
+    /* a target's handler can be in an "if" block, which inherits its gate */
+
+    if (wait && wait != prev->wait && qlcf->is_target) {
+        wait->in_push_target = 1;
+    }
+
     if (wait == NULL || clcf->handler == NULL
         || (qlcf->api && wait->path.len))
     {
@@ -80,10 +64,6 @@ ngx_queues_api_gates_merge(ngx_conf_t *cf, ngx_queues_conf_loc_t *prev,
     }
 
     wait->has_handler = 1;
-
-    if (wait != prev->wait && ngx_queues_gate_is_push_target(cf)) {
-        wait->in_push_target = 1;
-    }
 
     /* an "if" block cannot have its own queues_wait */
 
