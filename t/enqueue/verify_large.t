@@ -14,6 +14,7 @@ use Test::More;
 
 use NgxQueues::Client;
 use NgxQueues::Endpoint;
+use NgxQueues::Http2 'frame';
 use NgxQueues::Process qw/slurp spurt temp_dir/;
 use NgxQueues::Server;
 use NgxQueues::Wait;
@@ -163,12 +164,6 @@ sub logged_status {
     my ($uri) = @_;
 
     return wait_for { ($server->access_log =~ /\Q$uri\E \S+ (\d+)/)[0] };
-}
-
-sub frame {
-    my ($type, $flags, $stream, $payload) = @_;
-
-    return substr(pack('NCCN', length $payload, $type, $flags, $stream), 1) . $payload;
 }
 
 # Sends the last frame, or closes the connection, once verification has begun.

@@ -11,6 +11,7 @@ use IO::Socket::INET;
 use Test::More;
 
 use NgxQueues::Gates;
+use NgxQueues::Http2 'frame';
 use NgxQueues::SteppedApp;
 use NgxQueues::Wait;
 
@@ -62,12 +63,6 @@ location /kept   { proxy_pass http://kept; proxy_set_header Connection ""; proxy
 END
 my ($app, $node) = ($site->app, $site->node);
 my $count = 0;
-
-sub frame {
-    my ($type, $flags, $stream, $payload) = @_;
-
-    return substr(pack('N', length $payload), 1) . pack('CCN', $type, $flags, $stream) . $payload;
-}
 
 sub read_until {
     my ($socket, $pattern) = @_;

@@ -9,6 +9,7 @@ use warnings;
 use IO::Socket::INET;
 use Test::More;
 
+use NgxQueues::Http2 'frame';
 use NgxQueues::Process qw/spawn reap temp_dir/;
 use NgxQueues::Idle;
 use NgxQueues::Queue;
@@ -46,13 +47,6 @@ sub curl {
 }
 
 # HTTP/2 by hand: two streams, each with a receive, on one connection
-
-sub frame {
-    my ($type, $flags, $stream, $payload) = @_;
-
-    return substr(pack('N', length $payload), 1)
-           . pack('CCN', $type, $flags, $stream) . $payload;
-}
 
 sub h2_request {
     my ($stream) = @_;

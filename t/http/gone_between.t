@@ -15,6 +15,7 @@ use IO::Socket::INET;
 use Test::More;
 
 use NgxQueues::Client;
+use NgxQueues::Http2 'frame';
 use NgxQueues::Pubsub;
 use NgxQueues::Queue;
 use NgxQueues::Server;
@@ -34,13 +35,6 @@ sub http {
     $n->write($request . $more);
 
     return $n;
-}
-
-sub frame {
-    my ($type, $flags, $stream, $payload) = @_;
-
-    return substr(pack('N', length $payload), 1)
-           . pack('CCN', $type, $flags, $stream) . $payload;
 }
 
 sub http2 {

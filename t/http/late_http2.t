@@ -9,6 +9,7 @@ use IO::Socket::INET;
 use Test::More;
 
 use NgxQueues::Client;
+use NgxQueues::Http2 'frame';
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
@@ -16,12 +17,6 @@ my ($DATA, $HEADERS, $SETTINGS, $GOAWAY) = (0, 1, 4, 7);
 my $server = NgxQueues::Server->new(http2 => 1);
 my @old_workers = $server->worker_pids;
 my $socket = IO::Socket::INET->new('127.0.0.1:' . $server->h2_port) or die "connect: $!\n";
-
-sub frame {
-    my ($type, $flags, $stream, $payload) = @_;
-
-    return substr(pack('N', length $payload), 1) . pack('CCN', $type, $flags, $stream) . $payload;
-}
 
 # The worker accepts the connections of a port in their order.
 

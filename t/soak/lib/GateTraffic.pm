@@ -18,6 +18,7 @@ use POSIX ();
 use Socket qw/SOL_SOCKET SO_LINGER/;
 use Time::HiRes qw/sleep time/;
 
+use NgxQueues::Http2 'frame';
 use NgxQueues::Process qw/free_port slurp spurt temp_dir/;
 
 my $CLIENTS = 16;
@@ -129,12 +130,6 @@ sub serve {
     }
 
     return;
-}
-
-sub frame {
-    my ($type, $flags, $stream, $payload) = @_;
-
-    return substr(pack('N', length $payload), 1) . pack('CCN', $type, $flags, $stream) . $payload;
 }
 
 # A POST on stream 1. In HPACK's static table, 0x83 is POST, 0x86 http, 1 the
