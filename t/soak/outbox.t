@@ -7,6 +7,9 @@
 use strict;
 use warnings;
 
+use FindBin;
+use lib "$FindBin::Bin/lib", "$FindBin::Bin/../lib";
+
 use List::Util 'shuffle';
 use Test::More;
 
@@ -18,6 +21,8 @@ use NgxQueues::Seed;
 use NgxQueues::Server;
 use NgxQueues::Wait;
 
+use Soak::Failover 'durable_redis';
+
 my %options;
 
 if (my $name = $ENV{SOAK_PLANT}) {
@@ -28,7 +33,7 @@ if (my $name = $ENV{SOAK_PLANT}) {
     spurt($options{program}, slurp("$NgxQueues::Outbox::EXAMPLE/relay.py") =~ s/\Q$old/$new/r);
 }
 
-my $server = NgxQueues::Server->new(workers => 2, redis => { aof => 1, config => [qw/--appendfsync always/] });
+my $server = NgxQueues::Server->new(workers => 2, redis => { durable_redis() });
 my $outbox = NgxQueues::Outbox->new($server, %options);
 my $queue = NgxQueues::Queue->new($server, name => 'q', visibilityTimeoutSeconds => 3600);
 my @relays = map { $outbox->relay } 1, 2;
