@@ -54,8 +54,19 @@ ok($client->post('/v1/receipts/ack',
 my ($readme) = NgxQueues::Docs::Guides::readme_parts();
 my ($worker) = grep { $_->{text} =~ /^from ngx_queues/m } @$readme;
 
-is($root->run("set -e; cd ngx_queues; . run/env\n$worker->{text}"), 0,
-   "the README's worker needs nothing else") or diag($root->out);
+my $run_worker = "set -e; cd ngx_queues; . run/env\n$worker->{text}";
+my $python = temp_dir() . '/python.tar';
+
+if ($root->run(q{python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))'}) != 0) {
+    $root->run($run_worker);
+    like($root->out, qr/Python 3\.15/, "on Debian's Python, the README's worker names the version that it needs");
+}
+
+system("$NgxQueues::Process::top/t/tools/add_python", $python, 'python3') == 0 or die "add_python: $?\n";
+$root->copy($python);
+
+is($root->run("tar -xf python.tar -C /; trap 'rm /usr/local/bin/python3' EXIT; $run_worker"), 0,
+   'with that version, it needs nothing else') or diag($root->out);
 like($root->out, qr/Welcome, user 9.*worker: welcome:/s, 'and queuectl shows its failure');
 
 if (my $target = $ENV{DISTRO_TARGET}) {
