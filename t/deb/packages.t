@@ -35,7 +35,8 @@ for my $file (qw{usr/lib/nginx/modules/ngx_queues_module.so usr/bin/queuectl}) {
     like(`readelf -d $dir/files/$file`, qr/BIND_NOW/, "$file is hardened");
 }
 
-like(slurp("$top/build/deb/build.log"), qr/gcc version: .*\((?:Debian|Ubuntu) /, "the distribution's compiler has built them");
+like((slurp("$top/build/deb/build.log") =~ /^cc --version\n(.*)/m)[0], qr/\((?:Debian|Ubuntu) /,
+     "the distribution's compiler has built them");
 
 my $root = NgxQueues::Root->new(archive => "$top/build/deb/root.tar");
 
