@@ -183,12 +183,14 @@ is($c->ok(qw/subs get one/)->{out} =~ /^(Push endpoint.*?)^Ack/ms ? $1 : '',
    "Push endpoint    $url\nOIDC token       a\@example.com (audience: shop)\n",
    'as it is kept');
 
-my @push_flags = qw/--oidc-account a@example.com --oidc-audience shop --no-wrapper --write-metadata/;
+my @push_flags = qw/--oidc-account a@example.com --oidc-audience $HOME`id`'s --no-wrapper --write-metadata/;
 
 is($c->ok(qw/subs push-to one/, $url, @push_flags)->{err}, "queuectl: one now pushes to $url\n",
    'no warning if every setting is repeated');
-is($c->ok(qw/subs push-to one/, $url)->{err} =~ /warning: .* with: (.*)/ ? $1 =~ tr/"//dr : '', "@push_flags",
-   'a warning lists the removed settings');
+
+my ($listed) = $c->ok(qw/subs push-to one/, $url)->{err} =~ /warning: .* with: (.*)/;
+
+is(`echo $listed`, "@push_flags\n", 'a warning lists the removed settings, quoted for a shell');
 $c->ok(qw/subs push-to one none/);
 like($c->ok(qw/subs get one/)->{out}, qr/^Push endpoint +none/m, 'and pulled again');
 

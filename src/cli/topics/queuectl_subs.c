@@ -160,6 +160,29 @@ queuectl_subs_detach(queuectl_t *q)
 }
 
 
+/* Appends a JSON string in a form that is safe to paste into a shell. */
+
+static void
+queuectl_subs_shell_argument(queuectl_buf_t *line, queuectl_span_t string)
+{
+    size_t          i;
+    queuectl_buf_t  text = { 0 }, safe = { 0 };
+
+    (void) queuectl_json_text(string, &text);
+    queuectl_buf_safe(&safe, queuectl_buf_span(&text), 0);
+    queuectl_buf_text(line, " '");
+
+    for (i = 0; i < safe.len; i++) {
+        queuectl_buf_print(line, safe.data[i] == '\'' ? "'\\'%c" : "%c",
+                           safe.data[i]);
+    }
+
+    queuectl_buf_text(line, "'");
+    queuectl_buf_free(&text);
+    queuectl_buf_free(&safe);
+}
+
+
 /*
  * Lists the stored push settings that the flags omit.  They are not kept,
  * because another endpoint must not get the tokens of the previous one.
@@ -205,7 +228,7 @@ queuectl_subs_push_omitted(queuectl_t *q, queuectl_buf_t *flags)
         queuectl_buf_print(flags, " --%s", settings[i].flag);
 
         if (queuectl_json_is_string(value)) {
-            queuectl_buf_print(flags, " %.*s", (int) value.len, value.data);
+            queuectl_subs_shell_argument(flags, value);
         }
     }
 
