@@ -14,7 +14,7 @@ use NgxQueues::Server;
 
 my $server = NgxQueues::Server->new(
     keys => [sha256_hex('updater') . ' updater queues.update,queues.subscriptions.update *'],
-    locations => <<'END');
+    http => 'queues_signature svix svix;', locations => <<'END');
 location /        { queues_api; }
 location /unread/ { if ($request_method = GET) { return 503; } proxy_pass http://127.0.0.1:%%PORT%%/; }
 location @jobs    { queues_push_target jobs *; return 204; }
@@ -75,6 +75,7 @@ subtest 'a failed read changes nothing' => sub {
 
 subtest 'a key that may not read' => sub {
     for (["subscriptions update $id --retry 7s --pause-on 410", 'subscriptions.get, --retry also resets --pause-after, --acknowledge-on.'],
+         ["subscriptions update $id --format raw --signature svix", 'subscriptions.get, --signature also removes any stored secret.'],
          ['queues update jobs --rate 9/s', 'get, --rate also resets --burst.'],
          ['queues update jobs --dead-letter-queue dead --max-receive-count 6', 'get, --dead-letter-queue also resets --on-expiry.'])
     {

@@ -155,6 +155,11 @@ queuectl_target_check_secret(queuectl_t *q)
         rc = queuectl_usage(q, "--signature would remove the stored secret: "
                                "add --signature-secret-file, or first run the "
                                "command with --no-signature");
+
+    } else if (a.status == 403) {
+        queuectl_error("warning: without the permission "
+                       "queues.subscriptions.get, --signature also removes any "
+                       "stored secret.");
     }
 
     queuectl_http_free(&a);
