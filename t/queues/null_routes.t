@@ -55,6 +55,13 @@ POST /v1/organizations/o/projects/p/subscriptions
 --- error_code: 400
 --- response_body_like: is read-only; set \\"target\.headers\\" instead.*"field":"target\.headerNames"
 
+=== so the error for an unknown field does not offer it
+--- request
+POST /v1/organizations/o/projects/p/subscriptions
+{"queueId":"jobs","target":{"url":"https://hooks.example.com/","bogus":1}}
+--- error_code: 400
+--- response_body_like: Allowed: kind, url, name, format, headers, attributeHeaders,
+
 === but it can be null
 --- request
 POST /v1/organizations/o/projects/p/subscriptions

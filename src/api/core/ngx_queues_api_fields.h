@@ -17,6 +17,9 @@
 /* the field is also read if it is missing or null */
 #define NGX_QUEUES_API_ALWAYS      1
 
+/* the field exists only to be rejected, so no error offers it */
+#define NGX_QUEUES_API_UNLISTED    2
+
 #define ngx_queues_api_field(name, read, type, member, ...)                   \
     { ngx_string(name), read, .offset = offsetof(type, member), __VA_ARGS__ }
 

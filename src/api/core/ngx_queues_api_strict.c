@@ -35,8 +35,10 @@ ngx_queues_api_strict_unknown(ngx_queues_api_input_t *object, ngx_str_t *key,
     ngx_queues_api_field_t  field = { .name = *key };
     ngx_queues_api_input_t  in = { .api = object->api, .field = &field };
 
-    for (n = 0; fields[n].name.len; n++) {
-        names[n] = fields[n].name;
+    for (n = 0; fields->name.len; fields++) {
+        if (!(fields->flags & NGX_QUEUES_API_UNLISTED)) {
+            names[n++] = fields->name;
+        }
     }
 
     allowed = n ? ngx_queues_api_join(buf, names, n)

@@ -151,6 +151,11 @@ ngx_queues_api_read_immutable(ngx_queues_api_input_t *in, void *member)
 }
 
 
+#define ngx_queues_api_immutable_field(name, rule)                            \
+    { ngx_string(name), ngx_queues_api_read_immutable, .data = rule,          \
+      .flags = NGX_QUEUES_API_UNLISTED }
+
+
 static const ngx_queues_api_field_t  ngx_queues_api_target_fields[] = {
     ngx_queues_api_target_field("kind", target_kind, kind),
     ngx_queues_api_target_field("url", later, url,
@@ -159,8 +164,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_target_fields[] = {
                                 .flags = NGX_QUEUES_API_ALWAYS),
     ngx_queues_api_target_field("format", target_format, stored.body_format),
     ngx_queues_api_target_field("headers", headers, lines),
-    { ngx_string("headerNames"), ngx_queues_api_read_immutable,
-      .data = "is read-only; set \"target.headers\" instead" },
+    ngx_queues_api_immutable_field("headerNames",
+        "is read-only; set \"target.headers\" instead"),
     ngx_queues_api_target_field("attributeHeaders", attribute_headers,
                                 stored.attribute_headers,
                                 .flags = NGX_QUEUES_API_ALWAYS),
@@ -198,12 +203,12 @@ static const ngx_queues_api_field_t  ngx_queues_api_subscribe_fields[] = {
 };
 
 static const ngx_queues_api_field_t  ngx_queues_api_subscription_changes[] = {
-    { ngx_string("queueId"), ngx_queues_api_read_immutable,
-      .data = "cannot be changed" },
-    { ngx_string("state"), ngx_queues_api_read_immutable,
-      .data = "cannot be updated; use pause or resume" },
-    { ngx_string("signingSecret"), ngx_queues_api_read_immutable,
-      .data = "cannot be updated; use rotate-secret" },
+    ngx_queues_api_immutable_field("queueId",
+                                   "cannot be changed"),
+    ngx_queues_api_immutable_field("state",
+                                   "cannot be updated; use pause or resume"),
+    ngx_queues_api_immutable_field("signingSecret",
+                                   "cannot be updated; use rotate-secret"),
     NGX_QUEUES_API_SUBSCRIPTION_SETTINGS,
     ngx_queues_api_null_field
 };
