@@ -105,8 +105,8 @@ note(scalar @jobs, ' of each');
 my ($remove_old_python) = slurp("$NgxQueues::Process::top/docs/upgrading.md") =~ m{`(rm -r /opt/shop-worker/[^`]*)`};
 
 $machine->with_reload("$remove_old_python\n" . $machine->step(qr/^ExecStart/m) . "systemctl restart shop-worker\n");
-is($machine->sh('/opt/shop-worker/bin/python -c "import ngx_queues; print(ngx_queues.__version__)"'), current_version() . "\n",
-   "the worker's environment gets the new package");
+is($machine->sh(q{/opt/shop-worker/bin/python -c 'import importlib.metadata as m; print(m.version("ngx-queues"))'}),
+   current_version() . "\n", "the worker's environment gets the new package");
 is($machine->sh($machine->step(qr/jobs\.send/)), "Welcome, user 7\n", 'and the worker finishes a job');
 
 done_testing;
