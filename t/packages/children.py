@@ -2,6 +2,7 @@
 
 import asyncio
 import ctypes
+import functools
 import logging
 import multiprocessing
 import os
@@ -94,6 +95,10 @@ def exit(job):
 def unpicklable(job):
     raise TwoArguments("odd", "\udc80") from KeyError("the cause")
 
+
+# This exceeds any pipe's buffer, so a parent that sent it to a child before the
+# end of its imports would wait for them.
+worker.handler("large")(functools.partial(max, "x" * 1_000_000))
 
 if __name__ == "__main__":
     multiprocessing.set_start_method(sys.argv[1])
