@@ -11,6 +11,28 @@ typedef struct {
 } ngx_queues_api_keys_t;
 
 
+void
+ngx_queues_api_job_key_error(ngx_queues_api_t *api,
+    ngx_queues_store_result_t *result, ngx_str_t *key)
+{
+    ngx_str_t  replaces = ngx_string("replaces");
+
+    if (result->code == NGX_QUEUES_STORE_KEY_GROUP) {
+        ngx_queues_api_error(api, NGX_QUEUES_API_INVALID_ARGUMENT, key,
+                             "The field \"%V\" names a job with another "
+                             "groupId, so nothing was stored. Put the group in "
+                             "the key, or cancel that job first.", key);
+        return;
+    }
+
+    ngx_queues_api_error(api, NGX_QUEUES_API_FAILED_PRECONDITION, &replaces,
+                         "The field \"replaces\" must name the key's "
+                         "unreceived message, but %V. Nothing was stored. "
+                         "Peek with ?key= before you send again.",
+                         &result->detail);
+}
+
+
 static const ngx_str_t  ngx_queues_api_key_parameter = ngx_string("key");
 
 static ngx_str_t  ngx_queues_api_replace_permission =
