@@ -106,25 +106,21 @@ subtest 'a tenant cannot send as another' => sub {
 subtest 'keys and ids in a shared queue' => sub {
     my $queue = project . '/queues/shared';
     my $key = advice('docs/jobs/tenants.md', qr/`(acme:\S+)`/);
-    my $ids = sub {
+    my $outcomes = sub {
         my ($fields) = @_;
 
-        my %ids = map {
-            $admin->post("$queue/messages", { body => '{}', groupId => $_, $fields->($_) })
-                  ->{json}{messages}[0]{messageId} => 1
-        } @TENANTS;
+        return join ' ', map {
+            my $response = $admin->post("$queue/messages", { body => '{}', groupId => $_, $fields->($_) });
 
-        return scalar keys %ids;
+            $response->{json}{messages} && $response->{json}{messages}[0]{duplicate} ? 'duplicate' : $response->{status};
+        } @TENANTS;
     };
 
     $admin->post(project . '/queues', { name => 'shared', fairGroups => \1, deduplicationWindowSeconds => 3600 });
 
-    for my $field (qw/key deduplicationId/) {
-        my @keep = $field eq 'key' ? (ifExists => 'keepUnfinished') : ();
-
-        is($ids->(sub { ($field => 'report', @keep) }), 1, "tenants share a plain $field");
-        is($ids->(sub { ($field => $key =~ s/acme/$_[0]/r, @keep) }), 2, 'but not one with their name');
-    }
+    is($outcomes->(sub { (key => 'report') }), '201 400', 'a plain key names one job');
+    is($outcomes->(sub { (key => $key =~ s/acme/$_[0]/r) }), '201 201', 'each tenant can use one with its name');
+    is($outcomes->(sub { (deduplicationId => 'report') }), '201 201', 'each tenant has its own ids');
 
     my $status = sub {
         my ($tenant, $value) = @_;
@@ -167,8 +163,7 @@ subtest 'replies' => sub {
 
     my @twice = map { $_->post('/render', 'same', headers => { 'Idempotency-Key' => 1 }) } @users;
 
-    is("$twice[0]{body} $twice[1]{status}", 'ada/ada 409', "another user's id returns no reply");
-    is($twice[1]{headers}{location}, undef, 'and no reply URL');
+    is("$twice[0]{body} $twice[1]{body}", 'ada/ada bob/bob', 'users with the same id get their own replies');
 };
 
 subtest 'copies of live traffic' => sub {
