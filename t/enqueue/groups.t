@@ -63,7 +63,7 @@ subtest 'turns' => sub {
 subtest 'a limit' => sub {
     my $queue = declared('limited');
 
-    is(status("/limited?$_"), 202, $_) for qw/g=a g=a&id=1 g=b&id=1 g=b g= g= g=c&delay=1h/;
+    is(status("/limited?$_"), 202, $_) for qw/g=a g=a&id=1 g=a&id=1 g=b g= g= g=c&delay=1h/;
     is(groups($queue->drain), '- - a b', 'an empty value is no group');
     is($queue->counts, '1 4 1', 'one waits for a slot, and one was a duplicate');
 };
