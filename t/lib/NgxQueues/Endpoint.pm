@@ -43,6 +43,7 @@ package NgxQueues::Endpoint;
 #     read              [bytes, seconds]: the request's body, so much at a time
 #     pause             seconds before the request's body is read
 #     delay             seconds before the answer
+#     delay_each        the same, per message of the batch
 #     hold              a name: the answer waits for $e->release(name), which
 #                       lets go those that wait then, and with always => 1 also
 #                       those that will

@@ -30,6 +30,7 @@ sub steps {
     my @steps;
 
     push @steps, [sleep => $b->{delay}] if $b->{delay};
+    push @steps, [sleep => $b->{delay_each} * @{ $json->decode($request->{body})->{messages} }] if $b->{delay_each};
     push @steps, [hold => $b->{hold}] if defined $b->{hold};
     push @steps, [write => "HTTP/1.1 $_ " . ($reasons{$_} // 'x') . "\r\n"
                            . ($_ == 103 ? "Link: </a>; rel=preload\r\n" : '')
