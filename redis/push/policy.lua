@@ -128,7 +128,7 @@ end
 
 
 -- Returns a subscription's warning, or an empty string.  queue_settings has the
--- fields rl and rp of its queue, if they are stored.
+-- field rl of its queue, if that is stored.
 function Policy.warning(root, subscription, queue_settings)
     local queue = subscription.rp ~= '' and Keys.load_plan(root, subscription.q)
     local warning = queue and Settings.retention_warning(
@@ -142,6 +142,5 @@ function Policy.warning(root, subscription, queue_settings)
         warning = warning == '' and dropped or dropped .. ' ' .. warning
     end
 
-    return Settings.add_retry_warning(
-        warning, subscription.rp == '' and (queue_settings.rp or '') ~= '')
+    return warning
 end

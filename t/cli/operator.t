@@ -176,7 +176,7 @@ subtest 'stored requests' => sub {
 subtest 'changes that will not hold' => sub {
     my %warnings = (
         'queues update inbox --retention 1d --delay 0' => qr/reload of nginx undoes --retention\. /,
-        'queues update inbox --retry 1h' => qr/deliveries ignore.*retry= in/,
+        'queues update inbox --retry 1h' => qr/use the subscription's delays.*retry= in/,
         'queues update signed --retry 1h -t 5m' => qr/undoes --visibility-timeout, --retry\. /,
         'queues delete archive' => qr/creates it again.*--yes/s,
         'subscriptions update inbox --retry 1s --rate 9/s' => qr/undoes --retry\. /,
@@ -188,11 +188,11 @@ subtest 'changes that will not hold' => sub {
     like(err($_), $warnings{$_}, $_) for sort keys %warnings;
 
     $cli->ok(qw/queues create hooks --retry 1m/);
-    like(err('subscriptions create hooks --location app'), qr/ignore the queue's retry/, 'a new subscription');
-    like(err('queues update hooks --retry 1h'), qr/subscriptions update hooks --retry 1h$/, 'an undeclared one');
-    like(out("$_ get hooks"), qr/^Warning +Push deliveries ignore the queue's retry policy/m,
-         "$_ get has the server's warning") for qw/queues subscriptions/;
-    is(scalar(() = out('queues get hooks') =~ /deliveries ignore/g), 1, 'and does not repeat it');
+    unlike(err($_), qr/warning/, "$_: the queue's delays apply")
+        for 'subscriptions create hooks --location app', 'queues update hooks --retry 1h';
+    unlike(out("$_ get hooks"), qr/^Warning/m, "$_ get has no warning either") for qw/queues subscriptions/;
+    $cli->ok(qw/subscriptions update hooks --retry 1s/);
+    like(err('queues update hooks --retry 1h'), qr/subscriptions update hooks --retry 1h$/, 'unless the subscription has its own');
 };
 
 subtest 'dead-letter actions on the source queue' => sub {

@@ -70,8 +70,8 @@ subtest 'run-now ends the backoff of the subscription' => sub {
     ok(wait_for { $queue->counts eq '0 0 0' }, 'it does not wait for a minute');
 };
 
-subtest "push ignores the queue's policy, and run-now a running delivery" => sub {
-    my $queue = NgxQueues::Queue->new($site->server, @HOUR);
+subtest 'run-now ignores a running delivery' => sub {
+    my $queue = NgxQueues::Queue->new($site->server);
     my $hook = $site->subscribe(queue => $queue);
 
     $hook->on({ status => 500 }, { hold => 'retry' });

@@ -123,15 +123,18 @@ queuectl_warn_queue_update(queuectl_t *q)
 
     if (queuectl_given(q, "retry")) {
         subscription = queuectl_subscription_of(q, name);
+    }
+
+    if (cJSON_IsObject(cJSON_GetObjectItem(subscription, "retryPolicy"))) {
 
         if (queuectl_json_member_true(declared, "subscription")) {
-            queuectl_error("warning: push deliveries ignore the queue's "
-                           "--retry. To change their delays, set retry= in the "
+            queuectl_error("warning: push deliveries use the subscription's "
+                           "delays instead. To change them, set retry= in the "
                            "queue's queues_queue line in nginx.conf.");
 
-        } else if (subscription) {
-            queuectl_error("warning: push deliveries ignore the queue's "
-                           "--retry. To change their delays: queuectl "
+        } else {
+            queuectl_error("warning: push deliveries use the subscription's "
+                           "delays instead. To change them: queuectl "
                            "subscriptions update %s --retry %s", name,
                            queuectl_text(q, "retry"));
         }
@@ -158,24 +161,6 @@ queuectl_warn_queue_delete(queuectl_t *q)
                        "creates it again within seconds, without its messages. "
                        "To delete it for good, first remove its queues_queue "
                        "line and reload.");
-    }
-
-    queuectl_http_free(&a);
-}
-
-
-void
-queuectl_warn_subscription_create(queuectl_t *q)
-{
-    queuectl_answer_t  a = { 0 };
-
-    if (!queuectl_given(q, "retry")
-        && queuectl_queue_try_get(q, q->arguments[0], &a)
-        && queuectl_json_is_object(queuectl_json_get(a.json, "retryPolicy")))
-    {
-        queuectl_error("warning: push deliveries ignore the queue's retry "
-                       "delays. To set their own: queuectl subscriptions "
-                       "update %s --retry DELAYS", q->arguments[0]);
     }
 
     queuectl_http_free(&a);

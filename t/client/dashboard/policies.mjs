@@ -60,7 +60,7 @@ export async function policies(t) {
 }
 
 export async function policyWarning(t) {
-  await t.api("POST", "/queues", { name: "pushed", retentionSeconds: 60, retryPolicy: { delaysSeconds: [3600] } })
+  await t.api("POST", "/queues", { name: "pushed", retentionSeconds: 60, retryPolicy: { delaysSeconds: [3600] }, rateLimit: { messages: 1 } })
   await t.api("POST", "/subscriptions", { queueId: "pushed", target: { name: "jobs" } })
   const page = await t.inside("#/queues/pushed")
   await within(page, "Subscription").getByText("Active").waitFor()
