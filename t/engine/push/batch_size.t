@@ -120,6 +120,10 @@ for (qw/standard fifo/) {
         fail_with(claim(), 'timeout 0');
         succeed(19, 0, claim());
         is(claim()->{size}, 1, 'but not below one');
+        $delivery = claim();
+        succeed(3, 0, claim());
+        fail_with($delivery, 'timeout 0');
+        is(claim()->{size}, 1, "a lone message's timeout now counts too");
         succeed(1, 0, claim());
         is(claim()->{size}, 10, 'a fast response ends the reduction');
         is(field('cb'), undef, 'and leaves nothing');
