@@ -43,7 +43,9 @@ function BatchSize.failed(subscription, outcome, count, now)
     if (count > 1 or subscription.reduced)
         and (find(outcome, '^%-timeout ') or find(outcome, '^%-http 504 '))
     then
-        reduce(subscription, 1, subscription.trial_at or now + trial_interval(subscription))
+        local started = now - subscription.to * 1000
+
+        reduce(subscription, 1, subscription.trial_at or started + trial_interval(subscription))
     end
 end
 

@@ -145,8 +145,12 @@ for (qw/standard fifo/) {
 
     subtest "$kind: trials" => sub {
         subscribe(60, with_dead_letters());
-        fail_with(claim(), 'timeout 0');
-        advance($TRIAL - 1);
+
+        my $first = claim();
+
+        advance($TIMEOUT);
+        fail_with($first, 'timeout 0');
+        advance($TRIAL - $TIMEOUT - 1);
         is(claim()->{size}, 1, 'none before five timeouts');
         advance(1);
 
