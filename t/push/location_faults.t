@@ -45,7 +45,7 @@ my %cases = (
                     { status => 502 }],
     truncated => ['connection', $pass, $cut],
     truncated_stream => ['connection', "proxy_buffering off; $pass", $cut],
-    endless => ['ok', $pass,
+    endless => ['timeout', $pass,
                 { body => ' ' x 200_000, length => 9_000_000, end => 'hang' }],
     upgrade => ['connection', $pass, { status => 101, end => 'close' }],
     hangs => ['timeout', $pass, { cut => 0 }],
@@ -91,7 +91,7 @@ spurt($server->dir . '/file', 'x' x 40_000);
 for my $name (sort keys %cases) {
     my ($expected, undef, $response) = @{ $cases{$name} };
     my $s = subscribe($p, $name, endpoint => $app,
-                      timeoutSeconds => $name =~ /hangs|drips/ ? 1 : 30);
+                      timeoutSeconds => $name =~ /hangs|drips|endless/ ? 1 : 30);
     my $id = $s->is('subscription');
 
     $s->on($response) if $response;

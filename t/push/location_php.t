@@ -61,6 +61,14 @@ file_put_contents(__DIR__ . '/seen', json_encode([$_SERVER, $_GET, $_POST]) . "\
                   FILE_APPEND);
 EOF
 
+spurt("$dir/import.php", <<'EOF');
+<?php
+for ($row = 1; $row <= 13000; $row++) {
+    echo "Imported row $row of the price list, no errors\n";
+}
+file_put_contents(__DIR__ . '/imports', 'finished ', FILE_APPEND);
+EOF
+
 my $pid = spawn({ death => 'TERM' },
                 $fpm, qw/-F -R -n -d display_errors=0 -y/, "$dir/fpm.conf");
 
@@ -73,10 +81,13 @@ my $pass = <<"EOF";
     fastcgi_param CONTENT_TYPE \$content_type;
     fastcgi_param CONTENT_LENGTH \$content_length;
 EOF
+my $import = $pass =~ s/jobs\.php/import.php/r;
 
 my $p = NgxQueues::Push->new(tls => 1, http => 'queues_queue o/p/inbox push=inbox;',
-    server => targets(php => $pass, framed => "fastcgi_keep_conn on; $pass")
+    server => targets(php => $pass, framed => "fastcgi_keep_conn on; $pass",
+                      import => $import, import_stream => "fastcgi_buffering off; $import")
               . <<"EOF");
+location = /_import { internal; queues_push_target unwrapped * unwrap; $import }
 location /hooks {
     if (\$http_cookie) { rewrite ^ /index.php last; }
     queues_auth off;
@@ -118,6 +129,17 @@ $framed->send('job');
 is(outcome($framed), 'ok', 'a complete response with fastcgi_keep_conn');
 unlike($p->server->error_log, qr/cannot verify .* "framed"/, 'causes no warning');
 like($p->server->error_log, qr/cannot verify .* "php".*"fastcgi_keep_conn on"/, 'one without it does');
+
+# PHP ends a script whose output cannot be written.
+
+for my $name (qw/import import_stream unwrapped/) {
+    my $hook = subscribe($p, $name);
+
+    spurt("$dir/imports", '');
+    $hook->send('job');
+    ok($hook->done(30), "$name: a job that prints 600 KB is acknowledged");
+    is(slurp("$dir/imports"), 'finished ', '... after it has finished once');
+}
 
 # With a cookie, the request bypasses the queue.
 
