@@ -77,7 +77,7 @@ for my $name (@complete) {
 for my $name (@truncated) {
     my ($hook, $app) = deliver($name);
 
-    $app->respond(200, $name =~ /proxy/ ? () : ('Content-Length' => 1 + length $LONG));
+    $app->respond(200, $name =~ /uwsgi|scgi/ ? ('Content-Length' => 1 + length $LONG) : ());
     $app->output($LONG);
     $app->break_off;
     is(outcome($hook), 'connection', "$name: the attempt fails");

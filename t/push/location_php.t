@@ -26,6 +26,11 @@ error_log = $dir/fpm.log
 listen = $dir/fpm.sock
 pm = static
 pm.max_children = 1
+[recycled]
+listen = $dir/recycled.sock
+pm = static
+pm.max_children = 1
+pm.max_requests = 1
 EOF
 
 spurt("$dir/jobs.php", <<'EOF');
@@ -69,10 +74,32 @@ for ($row = 1; $row <= 13000; $row++) {
 file_put_contents(__DIR__ . '/imports', 'finished ', FILE_APPEND);
 EOF
 
+spurt("$dir/endings.php", <<'EOF');
+<?php
+$ending = json_decode(file_get_contents('php://input'))->messages[0]->body;
+file_put_contents(__DIR__ . '/runs', "$ending ", FILE_APPEND);
+
+switch ($ending) {
+case 'no_content':
+    http_response_code(204);
+    break;
+case 'exit':
+    exit('ok');
+case 'length':
+    header('Content-Length: 2');
+    echo 'ok';
+    break;
+case 'late_crash':
+    echo 'ok';
+    fastcgi_finish_request();
+    exec('kill -9 ' . getmypid());
+}
+EOF
+
 my $pid = spawn({ death => 'TERM' },
                 $fpm, qw/-F -R -n -d display_errors=0 -y/, "$dir/fpm.conf");
 
-wait_for { -S "$dir/fpm.sock" } 30 or die slurp("$dir/fpm.log");
+wait_for { -S "$dir/fpm.sock" && -S "$dir/recycled.sock" } 30 or die slurp("$dir/fpm.log");
 
 my $pass = <<"EOF";
     fastcgi_pass unix:$dir/fpm.sock;
@@ -82,9 +109,13 @@ my $pass = <<"EOF";
     fastcgi_param CONTENT_LENGTH \$content_length;
 EOF
 my $import = $pass =~ s/jobs\.php/import.php/r;
+my $ending = $pass =~ s/jobs\.php/endings.php/r;
+my %endings = (buffered => $ending, unbuffered => "fastcgi_buffering off; $ending",
+               kept => "fastcgi_keep_conn on; $ending",
+               recycled => $ending =~ s/fpm\.sock/recycled.sock/r);
 
 my $p = NgxQueues::Push->new(tls => 1, http => 'queues_queue o/p/inbox push=inbox;',
-    server => targets(php => $pass, framed => "fastcgi_keep_conn on; $pass",
+    server => targets(php => $pass, %endings,
                       import => $import, import_stream => "fastcgi_buffering off; $import")
               . <<"EOF");
 location = /_import { internal; queues_push_target unwrapped * unwrap; $import }
@@ -118,17 +149,28 @@ my $crash = subscribe($p, 'php');
 $crash->send('crash');
 is(outcome($crash), 'http 500', 'an exception fails the delivery');
 
-my $killed = subscribe($p, 'framed');
+my $killed = subscribe($p, 'php');
 
 $killed->send('killed');
 is(outcome($killed), 'connection', 'so does a crash during the response');
 
-my $framed = subscribe($p, 'framed');
+$_->delete for $crash, $killed;
 
-$framed->send('job');
-is(outcome($framed), 'ok', 'a complete response with fastcgi_keep_conn');
-unlike($p->server->error_log, qr/cannot verify .* "framed"/, 'causes no warning');
-like($p->server->error_log, qr/cannot verify .* "php".*"fastcgi_keep_conn on"/, 'one without it does');
+for my $name (sort keys %endings) {
+    my $hook = subscribe($p, $name);
+    my @jobs = qw/no_content empty exit length late_crash/;
+
+    spurt("$dir/runs", '');
+
+    for my $job (@jobs) {
+        $hook->send($job);
+        ok($hook->done(30), "$name: $job is acknowledged");
+    }
+
+    is(slurp("$dir/runs"), "@jobs ", "$name: each has run once");
+}
+
+unlike($p->server->error_log, qr/cannot verify/, 'FastCGI causes no warning');
 
 # PHP ends a script whose output cannot be written.
 
