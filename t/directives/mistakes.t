@@ -86,3 +86,21 @@ qr/\[emerg\].* "queues_enqueue" overrides the other handler of location "\/in"/
 --- must_die
 --- error_log eval
 qr/\[emerg\].* runs if either day field matches, but a crontab requires both/
+
+
+
+=== TEST 9: try_files takes the requests of queues_enqueue
+--- config
+    location /webhooks { queues_enqueue acme/shop/inbox request; try_files $uri /index.php?$args; }
+--- must_die
+--- error_log eval
+qr/\[emerg\].* "try_files" in location "\/webhooks" .* "queues_enqueue" .*: remove "try_files", or end it with "=404"/
+
+
+
+=== TEST 10: try_files takes the requests of queues_health
+--- config
+    location = /healthz { queues_health; try_files $uri /index.html; }
+--- must_die
+--- error_log eval
+qr/\[emerg\].* "try_files" in location "\/healthz" .* "queues_health"/
