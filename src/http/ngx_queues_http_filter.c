@@ -52,6 +52,10 @@ ngx_queues_http_header_filter(ngx_http_request_t *r)
 
     rc = ngx_queues_http_replaced(r, &body);
 
+    if (rc == NGX_OK) {
+        rc = ngx_queues_http_forbid_caching(r);
+    }
+
     if (rc != NGX_OK && rc != NGX_DECLINED) {
         return NGX_ERROR;
     }

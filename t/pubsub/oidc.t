@@ -125,7 +125,7 @@ for my $path ('/.well-known/', '/.well-known/x', '/a/jwks.json', '/a/',
     is($r->{status}, 404, "GET $path");
     is($r->{headers}{'content-type'}, 'application/json', 'its type');
     is($r->{json}{error}, 'not_found', 'and why');
-    is($r->{headers}{'cache-control'}, undef, 'not to be cached');
+    is($r->{headers}{'cache-control'}, 'no-store', 'not to be cached');
 }
 
 $r = $c->get('/oidc/%zz');

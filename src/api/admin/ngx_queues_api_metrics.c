@@ -369,11 +369,7 @@ ngx_queues_api_metrics(ngx_queues_api_t *api)
     projects = &qlcf->metrics->projects;
 
     m = ngx_queues_api_context(api, sizeof(ngx_queues_api_metrics_t));
-
-    if (m == NULL
-        || ngx_queues_api_add_header(api, "Cache-Control", "no-store")
-           != NGX_OK)
-    {
+    if (m == NULL) {
         return;
     }
 

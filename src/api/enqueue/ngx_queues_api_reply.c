@@ -497,9 +497,8 @@ ngx_queues_api_reply_get(ngx_queues_http_op_t *op)
 
     rc = ngx_queues_api_reply_open_url(api);
 
-    if (ngx_queues_api_add_header(api, "Cache-Control", "no-store") != NGX_OK
-        || ngx_queues_api_add_header(api, "Content-Security-Policy", "sandbox")
-           != NGX_OK
+    if (ngx_queues_api_add_header(api, "Content-Security-Policy", "sandbox")
+        != NGX_OK
         || ngx_queues_api_add_header(api, "X-Content-Type-Options", "nosniff")
            != NGX_OK)
     {
