@@ -14,7 +14,7 @@ use NgxQueues::RedisServer;
 use NgxQueues::Restarts 'skips_denied_writes';
 use NgxQueues::Sqs;
 use NgxQueues::Unsafe qw/stock_redis safe_redis site login refusal failing health apply_commands
-                         apply_directives bodies fill_cache $JOBS/;
+                         apply_directives bodies crash fill_cache $JOBS/;
 use NgxQueues::Wait;
 
 my $CHECKS_DEFAULT = skips_denied_writes(stock_redis());
@@ -24,20 +24,6 @@ sub stopped {
     my ($site) = @_;
 
     return join ' ', $site->client->get('/metrics')->{body} =~ /^queues_redis_sends_stopped\{check="(\w+)"\} 1$/mg;
-}
-
-# nginx restarts too, so that it need not wait to reconnect.
-
-sub crash {
-    my ($site, @options) = @_;
-
-    wait_for { $site->redis->cli(qw/INFO persistence/) !~ /aof_rewrite_(?:in_progress|scheduled):1/ };
-    $site->quit;
-    $site->redis->kill;
-    $site->redis->start(@options);
-    $site->start;
-
-    return;
 }
 
 subtest 'no_aof: a crash' => sub {
@@ -121,6 +107,13 @@ subtest 'appendfsync: a power cut' => sub {
     crash($site);
     is($redis->command(qw/CONFIG GET appendfsync/)->[1], 'always', 'Redis still syncs before it replies');
     is(bodies($site), 'kept', 'and has the message');
+
+    $redis->command(qw/CONFIG SET no-appendfsync-on-rewrite yes/);
+    like(join('', map { $_->{message} } findings($site, 'appendfsync')), qr/^no-appendfsync-on-rewrite is "yes"/,
+         'the check also fails if snapshots suspend the syncs');
+
+    apply_commands($site, refusal($site));
+    is(refusal($site), '', 'until its fix applies');
 
     $redis->command(qw/CONFIG SET appendfsync no/);
     ok(wait_for(sub { stopped($site) eq 'appendfsync' }), 'a later change stops sends without a reload');

@@ -287,7 +287,8 @@ subtest 'the cost of a send' => sub {
 
     my $inspections = 2 + (time - $start) / 5;
 
-    cmp_ok($redis->calls($_) - $before{$_}, '<=', $inspections, "only inspections run $_") for qw/scan config|get/;
+    cmp_ok($redis->calls('scan') - $before{scan}, '<=', $inspections, 'only inspections run SCAN');
+    cmp_ok($redis->calls('config|get') - $before{'config|get'}, '<=', 2 * $inspections, 'and read their two settings');
     is($redis->calls('wait'), 0, 'there is no WAIT');
     is($before{'acl|dryrun'}, $CHECKS_DEFAULT ? 20 : 0, 'the first inspection has tried each stored command');
     $site->finish;

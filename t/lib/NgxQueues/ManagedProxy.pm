@@ -6,6 +6,7 @@ package NgxQueues::ManagedProxy;
 #     my $proxy = NgxQueues::ManagedProxy->new($redis);     tls => NgxQueues::Tls's files
 #     $proxy->address;
 #     $proxy->reject('WAIT');      these commands too; without arguments, only ROLE again
+#     $proxy->show_only('save');   rejects every CONFIG GET but that of this one name
 #     $proxy->hold('WAIT-');       replies with this text wait until hold() without an argument
 
 use strict;
@@ -30,6 +31,7 @@ sub new {
 
 sub address { my ($self) = @_; return "127.0.0.1:$self->{port}" }
 sub reject { my ($self, @commands) = @_; return $self->{helper}->call(reject => @commands) }
+sub show_only { my ($self, $name) = @_; return $self->{helper}->call(show_only => $name) }
 sub hold { my ($self, $text) = @_; return $self->{helper}->call(hold => $text) }
 
 # Removes the complete lines and strings from the buffer, and returns them with each string edited.
@@ -76,7 +78,7 @@ sub run {
         or die "listen: $!\n";
     my $control = $accept_control->();
     my $select = IO::Select->new($listener, $control->{fh});
-    my (%ends, @rejected, $held_text);
+    my (%ends, @rejected, $held_text, $shown);
 
     # Redis itself rejects the renamed command, so the replies keep their order.
 
@@ -100,6 +102,9 @@ sub run {
         my ($end) = @_;
 
         return if $held_text && index($end->{buffer}, $held_text) >= 0;
+
+        $end->{buffer} =~ s/\*(?!3\s+\$6\s+CONFIG\s+\$3\s+GET\s+\$\d+\s+\Q$shown\E\r)\d+\s+\$6\s+\KCONFIG/DENIED/gx if $shown;
+
         return print { $end->{peer} } take_edited(\$end->{buffer}, $end->{edit});
     };
 
@@ -108,6 +113,7 @@ sub run {
 
         @rejected = @arguments if $name eq 'reject';
         ($held_text) = @arguments if $name eq 'hold';
+        ($shown) = @arguments if $name eq 'show_only';
         $pass_on->($_) for values %ends;
 
         return 1;

@@ -23,7 +23,7 @@ use NgxQueues::Sqs;
 use NgxQueues::Wait;
 
 our @EXPORT_OK = qw/stock_redis safe_redis site await_queue login refusal failing
-                    apply_commands apply_directives bodies fill_cache health $JOBS/;
+                    apply_commands apply_directives bodies crash fill_cache health $JOBS/;
 
 our $JOBS = '/v1/organizations/o/projects/p/queues/jobs';
 
@@ -138,6 +138,20 @@ sub bodies {
     my $response = $site->client->get("$JOBS/messages");
 
     return join ' ', map { $_->{body} } @{ $response->{json}{messages} // die "peek: $response->{body}\n" };
+}
+
+# nginx restarts too, so that it need not wait to reconnect.
+
+sub crash {
+    my ($site, @options) = @_;
+
+    wait_for { $site->redis->cli(qw/INFO persistence/) !~ /aof_rewrite_(?:in_progress|scheduled):1/ };
+    $site->quit;
+    $site->redis->kill;
+    $site->redis->start(@options);
+    $site->start;
+
+    return;
 }
 
 sub fill_cache {
