@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# The dashboard as docs/deploy.md adds it to a site, whose application never gets the key.
+# The dashboard of docs/deploy.md under an inherited policy, and beside an application that never gets the key.
 # t/client/site.mjs has the application and the stories.
 
 use strict;
@@ -14,7 +14,11 @@ use NgxQueues::Process 'free_port';
 use NgxQueues::Server;
 
 my $port = free_port();
-my $locations = join '', block('docs/deploy.md', qr/queues_dashboard/) =~ /^(location \^~ .*\n)/mg;
+my ($http, $site) = block('docs/deploy.md', qr/queues_dashboard/) =~ /queues\.conf <<'END'\n(.*?)^END$/msg;
+my ($locations) = $http =~ /^server \{\n +listen 127\.0\.0\.1:8080;.*?^( +location .*?)^\}/ms;
+
+unlike($site, qr/queues_dashboard/, "the site's scripts do not share an origin with the dashboard's key");
+
 my $server = NgxQueues::Server->new(locations => $locations . <<"END");
 add_header Content-Security-Policy "default-src 'self'";
 location /             { proxy_pass http://127.0.0.1:$port; }

@@ -74,7 +74,8 @@ subtest 'the first time' => sub {
     is(status($jobs =~ s/jobs$/inbox/r, '/etc/shop-worker.key'), 403, "the worker's key is restricted");
     is(status($jobs, '/etc/shop-app.key'), 403, "so is the application's");
     is(status('/_app'), 404, 'the push target is internal');
-    like(sh("curl -fsS $site/queues/"), qr/<html/, 'the dashboard is served');
+    like(sh('curl -fsS http://127.0.0.1:8080/queues/'), qr/<html/, 'the dashboard is served on loopback');
+    is(status('/queues/'), 410, 'and the site keeps that path');
 
     my ($url, $time, $mac, $body) = sh(NgxQueues::Deployment::query('SELECT * FROM webhooks'))
         =~ /^(\S+)\|t=(\d+),v1=(\w+)\|(.*)/;
