@@ -154,6 +154,71 @@ END
     $site->finish;
 };
 
+subtest 'a gate with a mirror' => sub {
+    my $mirror = NgxQueues::SteppedApp->new;
+    my $site = NgxQueues::Gates->new(gate => 'max_concurrency=1', workers => 1, server => $listen,
+                                     locations => <<"END");
+queues_wait o/p/app timeout=5m;
+proxy_buffering off;
+proxy_read_timeout 5m;
+location /mirrored { mirror /mirror; proxy_pass http://APP; }
+location = /mirror { proxy_pass http://${\ $mirror->address }; }
+END
+    my $app = $site->app;
+    my %leave = (cancels => \&cancel, closes => sub { stop($_[0]{pid}, 'TERM', 10) });
+
+    for my $way (sort keys %leave) {
+        for my $ending (qw/responds hangs/) {
+            my $uri = "/mirrored/$way/$ending";
+            my $request = start($uri);
+            my ($running, $copy) = ($app->take, $mirror->take);
+
+            $leave{$way}->($request);
+            $mirror->respond($copy) if $ending eq 'responds';
+            $site->gate;
+            is($site->metric('running_requests'), 1, "if the client $way and the mirror $ending, the slot is kept");
+            $app->respond($running);
+            ok($site->logged($uri), 'the request ends when the application responds');
+            $site->await_counts(0, 0);
+            stop($request->{pid}, 'TERM', 10) if $way eq 'cancels';
+        }
+    }
+
+    for my $case ([ cancels => 'text/event-stream' ], [ closes => 'text/event-stream' ], [ closes => 'text/csv' ]) {
+        my ($way, $type) = @$case;
+        my $uri = "/mirrored/$way/$type";
+        my $request = start($uri, body => 'prompt', report_data => 1);
+        my ($running, $copy) = ($app->take, $mirror->take);
+
+        print { $running->{socket} } "HTTP/1.1 200 OK\r\nContent-Type: $type\r\n\r\nfirst";
+        wait_for { slurp($request->{out}) =~ /^data$/m };
+        close $copy->{socket};
+        $site->gate;
+        $leave{$way}->($request);
+
+        if ($type eq 'text/csv') {
+            $site->gate;
+            is($site->metric('running_requests'), 1, 'a download keeps its slot until its next write');
+            print { $running->{socket} } 'next';
+        }
+
+        like($site->logged($uri), qr/^200 /, "$type ends if its mirror has failed and its client $way");
+        $site->await_counts(0, 0);
+        stop($request->{pid}, 'TERM', 10) if $way eq 'cancels';
+    }
+
+    my $request = start('/old');
+    my $running = $app->take;
+    my ($old) = $site->node->worker_pids;
+
+    $leave{closes}->($request);
+    $site->node->reload;
+    $site->await_counts(1, 0, "an old worker's request keeps its slot after its connection has closed");
+    $app->respond($running);
+    ok(wait_at_most(sub { !kill 0, $old }, 20), 'and that worker exits');
+    $site->finish;
+};
+
 spurt("$dir/sqs", "KEY secret-of-this-test app * *\n");
 spurt("$dir/hook.secret", my $hook_secret = 'h' x 32, oct 600);
 

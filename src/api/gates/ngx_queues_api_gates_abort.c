@@ -178,13 +178,23 @@ ngx_queues_gate_http3_write_handler(ngx_event_t *wev)
 }
 
 
+void
+ngx_queues_gate_abort_watch_http3(ngx_queues_gate_request_t *gated)
+{
+    ngx_event_t *wev = gated->request->connection->write;
+
+    if (wev->handler == gated->abort.write_handler) {
+        wev->handler = ngx_queues_gate_http3_write_handler;
+    }
+}
+
+
 ngx_int_t
 ngx_queues_gate_abort_resume_check(ngx_queues_gate_request_t *gated)
 {
     ngx_http_request_t *r = gated->request;
     ngx_queues_gate_abort_t *state = &gated->abort;
     ngx_http_event_handler_pt check = state->check;
-    ngx_event_t *wev = r->connection->write;
 
     if (check == NULL || !ngx_queues_gate_is_running(gated)) {
         return NGX_OK;
@@ -199,12 +209,11 @@ ngx_queues_gate_abort_resume_check(ngx_queues_gate_request_t *gated)
 
     /* in HTTP/3, this connection ends with the request */
 
-    if (r->http_version > NGX_HTTP_VERSION_20
-        && wev->handler != ngx_queues_gate_http3_write_handler)
-    {
-        state->write_handler = wev->handler;
-        wev->handler = ngx_queues_gate_http3_write_handler;
+    if (r->http_version > NGX_HTTP_VERSION_20 && state->write_handler == NULL) {
+        state->write_handler = r->connection->write->handler;
     }
+
+    ngx_queues_gate_abort_watch_http3(gated);
 
     /* nginx installs the check after the upload */
 
@@ -247,38 +256,6 @@ ngx_queues_gate_abort_finalize(ngx_queues_gate_request_t *gated)
     if (gated->abort.conf) {
         gated->request->upstream->conf = gated->abort.conf;
     }
-}
 
-
-/*
- * At worker_shutdown_timeout, nginx terminates only requests that have their
- * own connection.  To an HTTP/2 stream, it looks like a client that has left.
- */
-
-void
-ngx_queues_gate_abort_shutdown(void)
-{
-    ngx_queue_t                *q;
-    ngx_connection_t           *c;
-    ngx_queues_gate_t          *gate;
-    ngx_queues_conf_main_t     *qmcf;
-    ngx_queues_gate_request_t  *gated;
-
-    qmcf = ngx_http_cycle_get_module_main_conf(ngx_cycle, ngx_queues_module);
-
-    for (gate = qmcf->gates; gate; gate = gate->next) {
-        for (q = ngx_queue_head(&gate->running);
-             q != ngx_queue_sentinel(&gate->running);
-             q = ngx_queue_next(q))
-        {
-            gated = ngx_queue_data(q, ngx_queues_gate_request_t, ticket.queue);
-
-            if (gated->request->http_version == NGX_HTTP_VERSION_20) {
-                c = gated->request->connection;
-                c->close = 1;
-
-                ngx_post_event(c->read, &ngx_posted_events);
-            }
-        }
-    }
+    ngx_queues_gate_resume_termination(gated);
 }

@@ -3,7 +3,7 @@
  * A cache hit and a wait for the cache lock need no slot, and a background
  * update needs one.  So an upstream with a cache first starts without a slot.
  * The update takes over its request's slot, and keeps it even if that client
- * disconnects, unless the page uses SSI or "slice".
+ * disconnects.
  *
  * This relies on the following internals, which t/gates/cache.t tests.
  *
@@ -11,7 +11,6 @@
  *   fails, it responds with 500, and the upstream can be started again.
  * - That start repeats the lookup, with r->cache if there is one.
  * - When a stale page's header is sent, its update is a posted subrequest.
- * - By the time that it runs, the page is sent or left to ngx_http_writer().
  */
 
 #include "ngx_queues_api_gates.h"
@@ -116,33 +115,18 @@ ngx_queues_gate_cache_prepare(ngx_queues_gate_request_t *gated)
 }
 
 
-/* Unlike ngx_http_writer(), it never ends the request and its update. */
-
-static void
-ngx_queues_gate_write_stale(ngx_http_request_t *r)
+static ngx_int_t
+ngx_queues_gate_update_handler(ngx_http_request_t *r)
 {
-    ngx_connection_t *c = r->connection;
+    ngx_queues_gate_request_t *gated = ngx_queues_gate_request(r);
 
-    ngx_http_core_loc_conf_t  *clcf;
+    ngx_int_t  rc;
 
-    clcf = ngx_http_get_module_loc_conf(r, ngx_http_core_module);
+    r->content_handler = gated->cache.update_handler;
+    rc = r->content_handler(r);
+    ngx_queues_gate_guard(gated, r);
 
-    if (!c->error && !c->write->timedout && !c->write->delayed && !r->aio) {
-
-        /* nginx's writer starts send_timeout again */
-
-        if (c->write->timer_set) {
-            ngx_del_timer(c->write);
-        }
-
-        if (ngx_http_output_filter(r, NULL) == NGX_ERROR) {
-            c->error = 1;
-        }
-    }
-
-    if (ngx_handle_write_event(c->write, clcf->send_lowat) != NGX_OK) {
-        c->error = 1;
-    }
+    return rc;
 }
 
 
@@ -151,27 +135,18 @@ ngx_queues_gate_write_stale(ngx_http_request_t *r)
  * despite *_ignore_client_abort.  The application would work without a slot.
  */
 
-static void
-ngx_queues_gate_start_update(ngx_http_request_t *sr)
+void
+ngx_queues_gate_cache_guard_update(ngx_queues_gate_request_t *gated)
 {
-    ngx_http_request_t *r = sr->main;
+    ngx_http_request_t *sr = gated->cache.update;
 
-    ngx_queues_gate_request_t  *gated;
-
-    gated = ngx_queues_gate_request(r);
-
-    if (gated->cache.update == sr
-        && (!gated->conf->cancels || gated->cache.conf->ignore_client_abort)
-        && r->http_state == NGX_HTTP_WRITING_REQUEST_STATE
-        && !r->done && !r->post_action)
+    if (sr->content_handler
+        && sr->content_handler != ngx_queues_gate_update_handler
+        && (!gated->conf->cancels || gated->cache.conf->ignore_client_abort))
     {
-        gated->cache.writer = r->write_event_handler;
-        r->write_event_handler = ngx_queues_gate_write_stale;
-        ngx_queues_gate_unwatch_client(r);
+        gated->cache.update_handler = sr->content_handler;
+        sr->content_handler = ngx_queues_gate_update_handler;
     }
-
-    sr->write_event_handler = gated->cache.start_update;
-    sr->write_event_handler(sr);
 }
 
 
@@ -188,15 +163,6 @@ ngx_queues_gate_after_update(ngx_http_request_t *r, void *data, ngx_int_t rc)
 
     if (gated->cache.update == r) {
         ngx_queues_gate_release(gated);
-    }
-
-    if (r->main->write_event_handler == ngx_queues_gate_write_stale) {
-        r->main->write_event_handler = gated->cache.writer;
-        ngx_post_event(r->connection->write, &ngx_posted_events);
-
-        if (ngx_queues_gate_watch_client(r->main) != NGX_OK) {
-            return NGX_ERROR;
-        }
     }
 
     return rc;
@@ -227,10 +193,9 @@ ngx_queues_gate_cache_follow_update(ngx_queues_gate_request_t *gated)
             gated->cache.update = sr;
             gated->cache.after_update.handler = ngx_queues_gate_after_update;
             gated->cache.after_update.data = gated;
-            gated->cache.start_update = sr->write_event_handler;
 
-            sr->write_event_handler = ngx_queues_gate_start_update;
             sr->post_subrequest = &gated->cache.after_update;
+            ngx_queues_gate_cache_guard_update(gated);
         }
     }
 }
