@@ -64,17 +64,20 @@ end
 
 
 -- Receives a batch during a reduction.  A trial may fail, so it takes retries only if
--- there is no untried message, and they have no last attempt.
+-- there is no untried message, and they have no last attempt.  One that is no larger than
+-- usual is repeated after a timeout, because a trial at every claim would starve the retries.
 function BatchSize.receive(subscription, queue, fields, token, visibility, now)
     local size, whole, reply = subscription.reduced, tonumber(subscription.bs), nil
-    local wait = subscription.trial_at - now
+    local wait, next_trial = subscription.trial_at - now, nil
 
     -- The wait is too long if the clock has gone back.
     if wait <= 0 or wait > trial_interval(subscription) then
         reply = Probe.receive_untried(queue, fields, whole, token, visibility, now)
         size = queue.mrc == 0 and whole or size
 
-        if not reply then
+        if reply then
+            next_trial = now + subscription.to * 1000
+        else
             queue, fields = State.reread(queue)
         end
     end
@@ -82,7 +85,11 @@ function BatchSize.receive(subscription, queue, fields, token, visibility, now)
     reply = reply or Receive.receive(queue, fields, size, token, visibility, 1, now)
 
     if not reply.err and #Reply.ids(queue, reply) > subscription.reduced then
-        reduce(subscription, subscription.reduced, now + trial_interval(subscription))
+        next_trial = now + trial_interval(subscription)
+    end
+
+    if next_trial then
+        reduce(subscription, subscription.reduced, next_trial)
     end
 
     return reply

@@ -173,7 +173,8 @@ for (qw/standard fifo/) {
         add(1);
         succeed($TIMEOUT - 1, 0, claim());
         add(20);
-        is(claim()->{size} . ' ' . claim()->{size}, '10 1', 'a lone message does not use it up');
+        advance(1);
+        is(claim()->{size} . ' ' . claim()->{size}, '10 1', 'a lone message postpones it by only one timeout');
     };
 
     subtest "$kind: a trial spares retries" => sub {
@@ -207,6 +208,21 @@ for (qw/standard fifo/) {
         is(field('cb'), undef, 'an earlier whole batch ends it');
     };
 }
+
+subtest 'trials that a group limit keeps small' => sub {
+    $kind = 'standard';
+    subscribe(0, fair_groups => 1, group_limit => 2);
+    send_standard("q$queue", 0, map { ('', qq{"$_"}, '{"ezgh.groupId":"a"}') } 1 .. 10);
+    fail_with(claim(), 'timeout 0', 10_000);
+    succeed(2, 0, claim());
+    advance($TRIAL);
+
+    my $trial = claim();
+
+    is($trial->{counts}, '11', 'one takes untried messages');
+    succeed(4, 0, $trial);
+    like(claim()->{counts}, qr/2/, 'but the next claim takes retries again');
+};
 
 sound('the data is consistent');
 
