@@ -32,7 +32,9 @@ sub customer {
     my @kind = $options{kind} ? (kind => $options{kind}) : ();
     my $dead = NgxQueues::Queue->new($p->server, @kind);
     my $redrive = { deadLetterQueueId => $dead->name, maxReceiveCount => delete $options{attempts} // 1 };
-    my $s = $p->subscribe(format => 'raw', queue => { %options, redrivePolicy => $redrive },
+
+    # A delivery that is open while the clock advances by a minute must stay hidden, or it would use its attempt.
+    my $s = $p->subscribe(format => 'raw', timeoutSeconds => 60, queue => { %options, redrivePolicy => $redrive },
                           $policy ? (retryPolicy => { delaysSeconds => [3600], %$policy }) : ());
 
     $s->on({ headers => [Connection => 'close'] });

@@ -195,9 +195,12 @@ my @keyed = ($q->path('/messages'), { body => 'x' }, headers => { 'Idempotency-K
 
 unavailable($c->post($fifo->path('/messages'), $again), 'of a group');
 unavailable($c->post(@keyed), 'with an Idempotency-Key');
+
+my $ready = sub { scalar(() = $s->error_log =~ /connection for (?:sends|commands) is ready/g) };
+my $ready_before = $ready->();
+
 $primary->client->call(qw/CLIENT KILL TYPE normal/);
-ok(wait_for { $primary->client->call(qw/CLIENT LIST/) =~ /ngx_queues-sends/ },
-   'another connection');
+ok(wait_for { $ready->() >= $ready_before + 2 }, 'another connection');
 
 unavailable($c->post(@keyed), 'the key again');
 
