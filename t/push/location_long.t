@@ -159,7 +159,7 @@ subtest 'a reply stops at its limit' => sub {
 
     my ($response) = $client->wait_all([$request], 30);
 
-    is("$response->{status} $response->{json}{error}", '502 reply_too_large', 'the client is told');
+    is("$response->{status} $response->{json}{error}", '502 reply_too_large', 'the client gets the error');
 };
 
 subtest 'a URL target stops at the limit' => sub {

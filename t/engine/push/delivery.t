@@ -269,7 +269,7 @@ subtest 'status' => sub {
 
     ($settled, $c) = settle($k, $c, again => 1, window => 0);
     $s = f('subscription_get', "q$k");
-    is(join('|', @$s[12, 15 .. 20]), '0|timeout|0||3|2|2', 'a success');
+    is(join('|', @$s[12, 15 .. 20]), '0|timeout|0||3|2|1', 'a success, of one message after the timeout');
     is($s->[13], now_s(), 'when');
     is(of($k, 'w'), 0, 'the window is full');
     sound('all is well');
@@ -277,7 +277,7 @@ subtest 'status' => sub {
     # some of it
     my $last = of($k, 'ls');
     settle($k, $c, failed => [ [ 1000, 1, 1 ] ]);
-    is(status($k), '4 2 3', 'a part of it');
+    is(status($k), '4 2 2', 'a part of it');
     sound('all is well');
 
     f('push_sync', 'w', 0);
