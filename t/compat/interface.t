@@ -285,6 +285,10 @@ for my $gate (map { @{ $expected->{$_} } } grep { /^gates / } @script) {
     delete $gate->{counts}{incomplete} if $gate->{counts};
 }
 
+# The release warns that push deliveries ignore the queue's retry policy, which they now follow.
+
+delete $expected->{$_}[0]{warning} for grep { /^subscriptions create exports / } @script;
+
 for my $version (qw/release current/) {
     is_deeply([differences($expected, run_script($current, $version), $volatile)], [],
               "--json of the $version queuectl with the current server");

@@ -105,15 +105,15 @@ subtest 'retries that outlast the retention are logged' => sub {
        '60 60 70 70 80 70 160 70', 'after each request that causes it');
 };
 
-subtest 'delays that push deliveries ignore are logged' => sub {
+subtest 'the delays of a queue with a subscription' => sub {
     create($sqs, 'pushed');
     $server->client->post('/v1/organizations/o/projects/p/subscriptions',
         { queueId => 'pushed', state => 'paused', target => { url => 'https://hooks.example.com/' } });
     change($sqs, 'pushed', RetryDelaysSeconds => '60');
-    like($server->error_log, qr/"o.p.pushed" has a retry policy that push deliveries ignore: /,
-         'with their own subject');
+    is($sqs->attributes('pushed')->{RetryDelaysSeconds}, 60, 'are stored');
+    unlike($server->error_log, qr/"o.p.pushed"/, 'without a warning');
 };
 
-$server->finish(allow => [qr/outlasts its retention/, qr/push deliveries ignore/]);
+$server->finish(allow => [qr/outlasts its retention/]);
 
 done_testing;
