@@ -110,7 +110,8 @@ subtest 'the delays of a queue with a subscription' => sub {
     $server->client->post('/v1/organizations/o/projects/p/subscriptions',
         { queueId => 'pushed', state => 'paused', target => { url => 'https://hooks.example.com/' } });
     change($sqs, 'pushed', RetryDelaysSeconds => '60');
-    is($sqs->attributes('pushed')->{RetryDelaysSeconds}, 60, 'are stored');
+    is_deeply($server->client->get('/v1/organizations/o/projects/p/queues/pushed')->{json}{retryPolicy},
+              { delaysSeconds => [60] }, 'are stored');
     unlike($server->error_log, qr/"o.p.pushed"/, 'without a warning');
 };
 
