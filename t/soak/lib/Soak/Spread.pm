@@ -36,9 +36,23 @@ use constant {
     TOGETHER => 0.25,           # by chance one in ten, or less
 };
 
+# From the first timeout until a whole batch succeeds after the last one, the size may be
+# reduced. A smaller batch then does not show that nothing more was due.
+
+sub reduction {
+    my ($batch, $lag, @deliveries) = @_;
+
+    my @timeouts = grep { !$_->{sure} && $_->{status} ne '503' } @deliveries or return ('inf', 'inf');
+    my $latest = $lag + max map { $_->{end} } @timeouts;
+    my @whole = grep { $_->{sure} && $_->{claimed} > $latest && @{ $_->{items} } == $batch } @deliveries;
+
+    return (min(map { $_->{over} } @timeouts), $lag + min 'inf', map { $_->{end} } @whole);
+}
+
 sub tries {
     my ($batch, $timeout, $lag, @deliveries) = @_;
 
+    my ($reduced_from, $reduced_until) = reduction($batch, $lag, @deliveries);
     my (%last, %tries);
     my $since = '-inf';
 
@@ -56,7 +70,8 @@ sub tries {
             } if $before;
         }
 
-        $since = $r->{claimed} if @{ $r->{items} } < $batch;
+        $since = $r->{claimed} if @{ $r->{items} } < $batch
+            && ($r->{claimed} < $reduced_from || $r->{claimed} > $reduced_until);
     }
 
     return map { try($_, $timeout, $tries{$_}) } sort { $a <=> $b } keys %tries;
