@@ -20,6 +20,7 @@ typedef int  ngx_queues_stat_outage_t;
 #include "../../src/redis/ngx_queues_redis_reply.c"
 #include "../../src/redis/ngx_queues_redis_error.c"
 #include "../../src/store/core/ngx_queues_store_call.c"
+#include "../../src/store/core/ngx_queues_store_errors.c"
 #include "../../src/store/core/ngx_queues_store_codec.c"
 #include "../../src/store/core/ngx_queues_store_create.c"
 #include "../../src/store/core/ngx_queues_store_report.c"
