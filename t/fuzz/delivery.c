@@ -447,7 +447,7 @@ fuzz_subscription(u_char *operation)
     ngx_queues_store_once_t                once;
     ngx_queues_store_target_t              target = {
         fuzz_ref, fuzz_ref, INT64_MAX, INT64_MAX, INT64_MAX, fuzz_ref,
-        fuzz_ref, ngx_null_string, fuzz_ref, fuzz_ref, fuzz_ref
+        fuzz_ref, ngx_null_string, fuzz_ref, fuzz_ref, fuzz_ref, fuzz_ref
     };
     ngx_queues_store_subscribe_t           create = {
         .queue_ref = fuzz_ref, .id = fuzz_id, .uuid = fuzz_ref,
