@@ -80,7 +80,7 @@ our @wrong = (
         'queues_redis_replicas all 1s',
         'queues_redis_mode cluster; queues_redis_replicas 1 1s'),
     ["$base queues_redis_replicas 1 6s;",
-     '6s is too long for the command timeout of 5s: use at most half'],
+     '6s is too long for the command timeout of 5s: lower it'],
     ["$base queues_redis_replicas 1 2s; queues_redis_timeout 1s;",
      '2s is too long for the command timeout of 1s'],
     ['queues_redis_connect_timeout -1;', 'invalid value'],

@@ -129,7 +129,7 @@ hello
 --- must_die
 --- error_log
 [emerg]
-41s is too long for the command timeout of 40s: use at most half
+41s is too long for the command timeout of 40s: lower it
 
 
 

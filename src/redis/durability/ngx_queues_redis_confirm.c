@@ -61,3 +61,38 @@ ngx_queues_redis_verdict_confirm(ngx_queues_redis_verdict_t *verdict,
     return acks >= verdict->awaited && wanted > verdict->awaited ? NGX_AGAIN
                                                                  : NGX_DECLINED;
 }
+
+
+ngx_uint_t
+ngx_queues_redis_verdict_reached(ngx_queues_redis_verdict_t *verdict,
+    off_t offset, ngx_uint_t acks, const ngx_queues_redis_listing_t *listing,
+    ngx_msec_t now)
+{
+    ngx_uint_t  i, count;
+
+    /* the send may be older than the doubt, and a new replica would end it */
+
+    if (verdict->calls != NGX_QUEUES_REDIS_GATE_OPEN
+        || verdict->sends != NGX_QUEUES_REDIS_GATE_OPEN)
+    {
+        return 0;
+    }
+
+    count = 0;
+
+    /* a replica at offset 0 may still be loading its copy */
+
+    for (i = 0; offset && listing && i < listing->nelts; i++) {
+        count += (listing->elts[i].offset >= offset);
+    }
+
+    acks = ngx_max(acks, count);
+
+    verdict->awaited = ngx_queues_redis_verdict_wanted(verdict);
+
+    /* an old acknowledgement must not keep a silent replica in service */
+
+    return acks >= verdict->awaited
+           && ngx_queues_redis_verdict_confirm(verdict, acks, listing, now)
+              == NGX_OK;
+}

@@ -154,6 +154,14 @@ ngx_uint_t ngx_queues_redis_verdict_wanted(
 ngx_int_t ngx_queues_redis_verdict_confirm(ngx_queues_redis_verdict_t *verdict,
     ngx_uint_t acks, const ngx_queues_redis_listing_t *listing, ngx_msec_t now);
 
+/*
+ * The same rule for a send that can wait on: whether it is confirmed by now.  A
+ * listed replica that has reached its offset is one that WAIT would count.
+ */
+ngx_uint_t ngx_queues_redis_verdict_reached(ngx_queues_redis_verdict_t *verdict,
+    off_t offset, ngx_uint_t acks, const ngx_queues_redis_listing_t *listing,
+    ngx_msec_t now);
+
 #pragma GCC visibility pop
 
 
