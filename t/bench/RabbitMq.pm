@@ -5,6 +5,7 @@ package RabbitMq;
 
 use strict;
 use warnings;
+use feature 'state';
 
 use Cwd 'abs_path';
 use File::Basename 'dirname';
@@ -43,8 +44,6 @@ my @WORKLOADS = (
     { title => '200 bytes, 1,000 queues', both => [-messages => $Compare::MESSAGES / 4, -queues => 1000] },
 );
 
-my $client;
-
 # A server is a hash of its name, protocol, pids and the client's options.
 
 sub ngx_queues {
@@ -66,33 +65,50 @@ sub ngx_queues {
 # Erlang and epmd are beside the program, or else in PATH. Nothing listens beyond loopback.
 
 sub rabbitmq {
-    my ($dir, $port, $epmd_port) = (temp_dir(), free_port(), free_port());
+    my ($nodes, %more) = @_;
+
+    my ($home, $epmd_port) = (temp_dir(), free_port());
     my $bin = abs_path(dirname($ENV{BENCH_RABBITMQ}));
-
-    spurt("$dir/rabbitmq.conf", "listeners.tcp.1 = 127.0.0.1:$port\ndistribution.listener.interface = 127.0.0.1\n");
-    spurt("$dir/plugins", "[].\n");
-
     my @environment = (
-        'env', '-i', "HOME=$dir", "PATH=$bin:$ENV{PATH}", 'LANG=C.UTF-8',
+        'env', '-i', "HOME=$home", "PATH=$bin:$ENV{PATH}", 'LANG=C.UTF-8',
         "ERL_EPMD_PORT=$epmd_port", 'ERL_EPMD_ADDRESS=127.0.0.1',
         'ERL_AFLAGS=+S 1:1 -kernel inet_dist_use_interface {127,0,0,1}',
         'RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=+stbt u +sbwt none +sbwtdcpu none +sbwtdio none',
-        'RABBITMQ_NODENAME=bench@localhost', 'RABBITMQ_DIST_PORT=' . free_port(),
-        "RABBITMQ_CONF_ENV_FILE=$dir/none", "RABBITMQ_CONFIG_FILE=$dir/rabbitmq.conf",
-        "RABBITMQ_ADVANCED_CONFIG_FILE=$dir/none.config", "RABBITMQ_ENABLED_PLUGINS_FILE=$dir/plugins",
-        "RABBITMQ_MNESIA_BASE=$dir/data", "RABBITMQ_LOG_BASE=$dir",
+        "RABBITMQ_CONF_ENV_FILE=$home/none", "RABBITMQ_ADVANCED_CONFIG_FILE=$home/none.config",
+        "RABBITMQ_ENABLED_PLUGINS_FILE=$home/plugins", (map { "$_=$more{$_}" } keys %more),
         'RUNNING_UNDER_SYSTEMD=1',      # Erlang then replaces the script's process
     );
-    my @pids = (Brokers::daemon($epmd_port, @environment, 'epmd'),
-                Brokers::daemon($port, @environment, $ENV{BENCH_RABBITMQ}));
-    my ($version) = join('', map { slurp($_) } glob "$dir/*.log") =~ /Starting (RabbitMQ \S+)/;
+    my @pids = Brokers::daemon($epmd_port, @environment, 'epmd');
+    my ($peers, @ports) = ('');
+
+    spurt("$home/plugins", "[].\n");
+
+    for my $node (1 .. $nodes) {
+        my $dir = temp_dir();
+
+        push @ports, free_port();
+        $peers .= "cluster_formation.classic_config.nodes.$node = bench$node\@localhost\n";
+        spurt("$dir/rabbitmq.conf", "listeners.tcp.1 = 127.0.0.1:$ports[-1]\ndistribution.listener.interface = 127.0.0.1\n"
+                                    . ($node > 1 ? $peers : ''));
+
+        push @pids, Brokers::daemon($ports[-1], @environment, "RABBITMQ_NODENAME=bench$node\@localhost",
+            'RABBITMQ_DIST_PORT=' . free_port(), "RABBITMQ_CONFIG_FILE=$dir/rabbitmq.conf",
+            "RABBITMQ_MNESIA_BASE=$dir/data", "RABBITMQ_LOG_BASE=$home", $ENV{BENCH_RABBITMQ});
+    }
+
+    my $log = slurp("$home/bench1\@localhost.log");
+    my ($version) = $log =~ /Starting (RabbitMQ \S+)/;
+
+    die "RabbitMQ formed no cluster:\n$log" if grep { $log !~ /rabbit on node '?bench$_\@localhost'? up/ } 2 .. $nodes;
 
     return { name => $version // 'RabbitMQ', protocol => 'amqp', pids => \@pids,
-             options => [-url => "amqp://guest:guest\@127.0.0.1:$port"] };
+             options => [-url => "amqp://guest:guest\@127.0.0.1:$ports[0]"] };
 }
 
 sub command {
     my ($server, @options) = @_;
+
+    state $client = go_build('t/bench/rabbitmq') . '/rabbitmq';
 
     return ('taskset', '-c', Bench::client_core(), $client, @{ $server->{options} }, @options);
 }
@@ -165,7 +181,7 @@ sub cells {
 }
 
 sub costs {
-    my @servers = (ngx_queues(MODULE => 'ngx_queues'), rabbitmq(),
+    my @servers = (ngx_queues(MODULE => 'ngx_queues'), rabbitmq(1),
                    $ENV{BENCH_BASELINE_MODULE} ? ngx_queues(BENCH_BASELINE_MODULE => 'the baseline') : ());
     my (@cpu, @latency);
 
@@ -198,7 +214,7 @@ sub memory {
                      ["20,000 of GitHub's webhooks", 20_000, -documents => $WEBHOOKS])
     {
         my ($title, $messages, @bodies) = @$backlog;
-        my @servers = (ngx_queues(MODULE => 'ngx_queues'), rabbitmq());
+        my @servers = (ngx_queues(MODULE => 'ngx_queues'), rabbitmq(1));
         my $measure = sub { map { sprintf '%.0f', megabytes(@{ $_->{pids} }) } @servers };
 
         create_queues($_) for @servers;
@@ -221,7 +237,6 @@ sub lines {
     return note('`rabbitmq` was skipped: `BENCH_RABBITMQ` is not the path of `rabbitmq-server`.')
         if !-f ($ENV{BENCH_RABBITMQ} // '');
 
-    $client = go_build('t/bench/rabbitmq') . '/rabbitmq';
     spurt($WEBHOOKS, join '', map { "$_->{body}\n" } @{ GitHub::examples() });
 
     costs();

@@ -258,12 +258,13 @@ is((grep { $_->{status} == 201 } $c->wait_all(\@h, 20)), 100,
    'all are stored, and on the replica');
 is(scalar($q->drain), 100, 'once');
 
-# one that waits for the replica is unblocked, and was done; those that wait for
-# it are not, and are done by the new primary
+# A send that waits for an absent replica was stored, and fails. Those behind it
+# stay unsent, and go to the new primary.
 
 my ($primary, $replica) = @at;
 
 $replica->stop;
+$primary->command(qw/CLIENT KILL TYPE replica/);
 
 my @first = send_two('first');
 

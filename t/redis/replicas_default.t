@@ -161,17 +161,12 @@ subtest 'a replica that is behind' => sub {
     $server->configure(http => 'queues_redis_timeout 4s;', accept => 'no_aof');
     $server->reload(drained => 30);
 
-    my $monitor = $primary->client;
-
     $slow->command(qw/CLIENT PAUSE 120000 WRITE/);
-    $monitor->call('MONITOR');
 
     my $response = $queue->post('/messages', { body => 'x' });
-    my $line = '';
 
-    $line = $monitor->get while $line !~ /"WAIT"/;
-    like($line, qr/"WAIT" "2" "1800"/, 'for 45% of queues_redis_timeout');
     is($response->{status}, 503, 'the send is not confirmed');
+    cmp_ok($response->{time}, '>', 3.79, 'within 95% of queues_redis_timeout');
     like($response->{body},
          qr/replica \Q$address\E is behind.*may be stored\. Retry.*queues_redis_replicas off;/,
          'the error names that replica, and the directive');

@@ -48,6 +48,10 @@ my %faults = (
         [confirm => '|| listing == NULL', '|| listing'],
     'a replica alone ends the pause after a fence' =>
         [verdict => '&& verdict->calls == NGX_QUEUES_REDIS_GATE_CLOSED', '&& 0'],
+    'a send is confirmed by a replica that is one write behind' =>
+        [confirm => '.offset >= offset', '.offset >= offset - 1'],
+    'a held send outlasts the pause of an isolated primary' =>
+        [confirm => 'if (verdict->may_be_isolated)', 'if (0)'],
     'a sentinel that was reset has seen the primary' =>
         [testimony => 'report->ping_age <= 0', '1'],
 );
@@ -104,6 +108,8 @@ for my $setting (@SETTINGS) {
     is($counts->{pause_added}, 0, "$setting: a new replica fails no send");
     cmp_ok($counts->{"pause_$_"}, '<=', 5000,
            "$setting: 5 s after a replica is $_, sends resume")
+        for qw/killed replaced hung/;
+    is($counts->{"failed_$_"}, 0, "$setting: no send fails if a replica is $_")
         for qw/killed replaced hung/;
 }
 

@@ -89,6 +89,13 @@ sends_wait_for(ngx_uint_t replicas, const char *name)
 }
 
 
+static ngx_uint_t
+is_confirmed(off_t offset)
+{
+    return ngx_queues_redis_verdict_reached(&verdict, offset, 0, &listing, now);
+}
+
+
 /* A replica that is in sync can take two seconds to report its offset. */
 
 static void
@@ -229,10 +236,24 @@ test_reused_address(void)
 
     unit_ok(verdict.sends == NGX_QUEUES_REDIS_GATE_CLOSED,
             "a partition that heals during a failover resumes no send", NULL);
+    unit_ok(!is_confirmed(100), "... and confirms none that was held", NULL);
 
     leader_elected = 0;
     poll_for(POLL);
     sends_wait_for(1, "... until the sentinel has given up");
+    unit_ok(is_confirmed(100), "... which confirms the held one", NULL);
+}
+
+
+static void
+test_offset_zero(void)
+{
+    start_worker(NGX_QUEUES_CONF_STANDALONE, 0, 0);
+    attach_replica();
+    poll_for(POLL);
+
+    sends_wait_for(1, "an idle primary's first replica counts");
+    unit_ok(!is_confirmed(0), "... but offset 0 confirms nothing", NULL);
 }
 
 
@@ -246,6 +267,7 @@ main(void)
     test_idle_primary();
     test_without_info();
     test_reused_address();
+    test_offset_zero();
 
     return unit_done();
 }

@@ -31,6 +31,16 @@ ngx_queues_redis_verdict_confirm(ngx_queues_redis_verdict_t *verdict,
 {
     ngx_uint_t  wanted;
 
+    /* a send from before the pause shows nothing about the primary now */
+
+    if (verdict->may_be_isolated) {
+        if ((ngx_msec_int_t) (verdict->served - verdict->released) < 0) {
+            return NGX_DECLINED;
+        }
+
+        verdict->may_be_isolated = 0;
+    }
+
     if (!verdict->conf->replicas_all || listing == NULL) {
 
         if (verdict->conf->replicas_all

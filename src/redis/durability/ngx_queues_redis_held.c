@@ -17,6 +17,7 @@
 #include "../ngx_queues_redis_text.h"
 
 
+static void ngx_queues_redis_held_served(ngx_queues_redis_shard_t *shard);
 static void ngx_queues_redis_held_release(ngx_queues_redis_shard_t *shard,
     ngx_uint_t acks, ngx_queues_redis_listing_t *listing,
     ngx_queue_t *confirmed);
@@ -100,6 +101,7 @@ ngx_queues_redis_held_locate(ngx_queues_redis_shard_t *shard, ngx_str_t *info,
     }
 
     if (round->has_id) {
+        ngx_queues_redis_held_served(shard);
         ngx_queues_redis_held_release(shard, 0, &listing, confirmed);
     }
 
@@ -129,6 +131,8 @@ ngx_queues_redis_held_confirm(ngx_queues_redis_shard_t *shard, ngx_uint_t acks,
         }
     }
 
+    ngx_queues_redis_held_served(shard);
+
     if (shard->sends.round.has_id) {
         ngx_queues_redis_held_release(shard, acks, listed, confirmed);
         return NGX_OK;
@@ -143,6 +147,22 @@ ngx_queues_redis_held_confirm(ngx_queues_redis_shard_t *shard, ngx_uint_t acks,
     }
 
     return rc == NGX_DECLINED ? NGX_DECLINED : NGX_OK;
+}
+
+
+static void
+ngx_queues_redis_held_served(ngx_queues_redis_shard_t *shard)
+{
+    ngx_queue_t                 *held;
+    ngx_queues_redis_command_t  *newest;
+
+    held = &shard->sends.round.held;
+
+    if (!ngx_queue_empty(held)) {
+        newest = ngx_queue_data(ngx_queue_last(held),
+                                ngx_queues_redis_command_t, queue);
+        shard->fence->verdict.served = newest->sent;
+    }
 }
 
 

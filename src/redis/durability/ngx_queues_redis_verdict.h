@@ -48,7 +48,7 @@
  * A replica's first copy normally delays no send, and standalone mode can take
  * 5 s to notice that it has caught up.  But an idle primary's first replica
  * counts immediately, because both offsets are 0.  That can pause sends for
- * 4.6 s with one 503, or in a cluster that denies INFO, as long as for a hang.
+ * 4.6 s, or in a cluster that denies INFO, as long as for a hang.
  */
 
 #ifndef _NGX_QUEUES_REDIS_VERDICT_H_INCLUDED_
@@ -100,7 +100,10 @@ typedef struct {
     ngx_msec_t                      staffed;    /* when enough were present */
     ngx_msec_t                      updated;
 
+    ngx_msec_t                      released;   /* see may_be_isolated */
+
     /* set by the caller */
+    ngx_msec_t                      served;     /* the last stored send left */
     unsigned                        no_info:1;
     unsigned                        no_role:1;
 
@@ -108,6 +111,9 @@ typedef struct {
     unsigned                        was_announced:1;
     unsigned                        started:1;  /* "all" knows the replicas */
     unsigned                        understaffed:1;
+
+    /* The primary has stored no send since a replica's pause ended. */
+    unsigned                        may_be_isolated:1;
 } ngx_queues_redis_verdict_t;
 
 

@@ -60,6 +60,7 @@ func (b *httpBroker) newSender(messages *ledger) func() {
 
 			sent := b.call("POST", queueURL(first)+"/messages", object{"messages": list})
 			require(len(sent.Messages) == *batch, "a message was not confirmed")
+			messages.confirm(first, *batch)
 		}
 	}
 }

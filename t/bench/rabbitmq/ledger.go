@@ -24,6 +24,7 @@ type ledger struct {
 	fields          []byte
 	documents       [][]byte
 	sentAt, latency []atomic.Int64
+	sendTime        []atomic.Int64 // only over HTTP
 	next, received  atomic.Int64
 	allReceived     chan struct{}
 }
@@ -32,6 +33,7 @@ func newLedger() *ledger {
 	l := &ledger{
 		sentAt:      make([]atomic.Int64, *total),
 		latency:     make([]atomic.Int64, *total),
+		sendTime:    make([]atomic.Int64, *total),
 		allReceived: make(chan struct{}),
 	}
 
@@ -73,6 +75,12 @@ func (l *ledger) take(count int) (first int, ok bool) {
 	return first, true
 }
 
+func (l *ledger) confirm(first, count int) {
+	for id := first; id < first+count; id++ {
+		l.sendTime[id].Store(int64(time.Since(l.start)) - l.sentAt[id].Load())
+	}
+}
+
 func (l *ledger) receive(body []byte) {
 	id := must(strconv.Atoi(string(body[len(bodyStart):][:idDigits])))
 	latency := int64(time.Since(l.start)) - l.sentAt[id].Load()
@@ -85,11 +93,11 @@ func (l *ledger) receive(body []byte) {
 	}
 }
 
-func (l *ledger) medianLatency() time.Duration {
-	var latencies []int64
-	for i := range l.latency {
-		latencies = append(latencies, l.latency[i].Load())
+func medianMilliseconds(times []atomic.Int64) float64 {
+	var sorted []int64
+	for i := range times {
+		sorted = append(sorted, times[i].Load())
 	}
-	slices.Sort(latencies)
-	return time.Duration(latencies[len(latencies)/2])
+	slices.Sort(sorted)
+	return time.Duration(sorted[len(sorted)/2]).Seconds() * 1000
 }

@@ -16,6 +16,7 @@
 
 #define MAX_REPLICAS    5
 #define MAX_WITNESSES   7
+#define MAX_HELD        64
 
 /* hosts; in a cluster, the witnesses are the other primaries */
 #define WORKER          0
@@ -71,6 +72,11 @@ typedef struct {
     ngx_msec_t                    started_at;
     ngx_msec_t                    polls_at;
     ngx_uint_t                    mapped;       /* replicas in the slot map */
+
+    /* the latest sends, which wait for replicas; each adds 1 to the offset */
+    off_t                         held;
+    ngx_msec_t                    sent_at[MAX_HELD];
+    ngx_uint_t                    lacks_replica;
 } worker_t;
 
 
@@ -98,7 +104,8 @@ typedef struct {
     ngx_uint_t               leader;        /* the sentinel that did it */
 
     off_t                    confirmed;     /* the last such send */
-    ngx_msec_t               failed_at;     /* the last send that was not */
+    ngx_msec_t               failed_at;     /* the last send that had to wait */
+    ngx_uint_t               expired;       /* sends that waited in vain */
 } model_t;
 
 

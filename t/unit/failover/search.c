@@ -294,14 +294,14 @@ run_history(history_t *h, ngx_uint_t witnesses, ngx_uint_t quorum)
 }
 
 
-/* How long sends fail with three sentinels and quorum 2, at most. */
+/* With three sentinels and quorum 2: the longest pause, and the failed sends. */
 
 static void
 print_pauses(history_t *h)
 {
     model_t     *m;
     ngx_msec_t   began, longest;
-    ngx_uint_t   change, i;
+    ngx_uint_t   change, i, expired;
 
     static const char  *changes[] = { "added", "killed", "replaced", "hung" };
 
@@ -309,6 +309,7 @@ print_pauses(history_t *h)
 
     for (change = 0; change < 4; change++) {
         longest = 0;
+        expired = 0;
 
         for (i = 0; i < 100; i++) {
             set_up(h, 3, 2, 2);
@@ -330,9 +331,11 @@ print_pauses(history_t *h)
             run_for(h, CALM);
 
             longest = ngx_max(longest, m->failed_at - began);
+            expired += m->expired;
         }
 
         printf("pause_%s %lu\n", changes[change], (unsigned long) longest);
+        printf("failed_%s %lu\n", changes[change], (unsigned long) expired);
     }
 }
 

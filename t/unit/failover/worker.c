@@ -1,6 +1,6 @@
 
 /*
- * What _fence.c, _await.c, _witness.c and _round.c do around the verdict.  This
+ * What _fence.c, _held.c, _witness.c and _round.c do around the verdict.  This
  * worker never moves to the new primary, the worst that a real one can do.
  */
 
@@ -10,6 +10,7 @@
 #define SLOW_POLL  500
 #define FAST_POLL  200
 #define MAP_AGE    30000
+#define LIMIT      4750     /* 95% of queues_redis_timeout */
 
 
 static void
@@ -89,39 +90,86 @@ worker_poll(model_t *m)
 }
 
 
+/* Confirms the held sends that these replies show on enough replicas. */
+
+static void
+worker_confirm(model_t *m, ngx_uint_t acks, ngx_queues_redis_listing_t *listing)
+{
+    worker_t  *worker;
+
+    worker = &m->worker;
+
+    while (worker->held
+           && ngx_queues_redis_verdict_reached(&worker->verdict,
+                                               m->offset - worker->held + 1,
+                                               acks, listing, m->now))
+    {
+        m->confirmed = m->offset - --worker->held;
+    }
+}
+
+
+/* INFO, WAIT and ROLE */
+
+static void
+worker_round(model_t *m)
+{
+    ngx_uint_t                  wanted, acks;
+    ngx_queues_redis_listing_t  listing;
+
+    wanted = ngx_queues_redis_verdict_wanted(&m->worker.verdict);
+
+    replication_list(m, &listing);
+    m->worker.lacks_replica = (listing.nelts < wanted);
+    worker_confirm(m, 0, &listing);
+
+    acks = replication_wait(m, wanted);
+
+    replication_list(m, &listing);
+    worker_confirm(m, acks, &listing);
+}
+
+
+/* NGX_OK: this tick's send is confirmed without delay. */
+
 static ngx_int_t
 worker_send(model_t *m)
 {
-    ngx_int_t                    rc;
-    ngx_uint_t                   acks;
-    ngx_queues_redis_listing_t   listing;
-    ngx_queues_redis_verdict_t  *verdict;
+    worker_t    *worker;
+    ngx_uint_t   is_sent, i;
 
-    verdict = &m->worker.verdict;
+    worker = &m->worker;
 
-    if (verdict->calls != NGX_QUEUES_REDIS_GATE_OPEN
-        || verdict->sends != NGX_QUEUES_REDIS_GATE_OPEN
-        || !reaches(m, WORKER, PRIMARY) || !m->serving)
-    {
-        return NGX_DECLINED;
+    is_sent = worker->verdict.calls == NGX_QUEUES_REDIS_GATE_OPEN
+              && worker->verdict.sends == NGX_QUEUES_REDIS_GATE_OPEN
+              && reaches(m, WORKER, PRIMARY) && m->serving
+              && !(worker->lacks_replica && worker->held);
+
+    if (is_sent) {
+        worker->sent_at[++m->offset % MAX_HELD] = m->now;
+        worker->held++;
+        worker->verdict.served = m->now;
     }
 
-    m->offset++;
+    /* a second round follows if a new replica has ended the first one's WAIT */
 
-    if (ngx_queues_redis_verdict_wanted(verdict) == 0) {
+    for (i = 0; i < 2 && worker->held && reaches(m, WORKER, PRIMARY); i++) {
+        worker_round(m);
+    }
+
+    if (is_sent && worker->held == 0) {
         return NGX_OK;
     }
 
-    do {
-        verdict->awaited = ngx_queues_redis_verdict_wanted(verdict);
-        acks = replication_wait(m, verdict->awaited);
+    while (worker->held
+           && m->now - worker->sent_at[(m->offset - worker->held + 1) % MAX_HELD]
+              >= LIMIT)
+    {
+        worker->held--;
+        m->expired++;
+    }
 
-        replication_list(m, &listing);
-        rc = ngx_queues_redis_verdict_confirm(verdict, acks, &listing, m->now);
-
-    } while (rc == NGX_AGAIN);
-
-    return rc;
+    return NGX_DECLINED;
 }
 
 
@@ -162,10 +210,7 @@ worker_tick(model_t *m)
         worker_poll(m);
     }
 
-    if (worker_send(m) == NGX_OK) {
-        m->confirmed = m->offset;
-
-    } else {
+    if (worker_send(m) != NGX_OK) {
         m->failed_at = m->now;
     }
 }
