@@ -107,6 +107,11 @@ ngx_queues_redis_loss_send(ngx_queues_redis_link_t *l,
     ngx_queues_redis_loss_t  *loss;
     ngx_queues_redis_mark_t  *mark;
 
+    if (cmd->resource) {
+        ngx_queues_redis_link_send(l, cmd);
+        return;
+    }
+
     /* a call that is sent again has left its increment behind */
 
     if (cmd->reading) {
