@@ -92,7 +92,8 @@ end
 -- sub_create: makes a subscription of a topic.
 -- pubsub/sub.lua describes the settings.  An empty url means pull
 -- delivery.  active counts the project's active push subscriptions, or is -1 if
--- unchanged.  Errors: EXISTS, IDTAKEN (Q or K is in use), NOTOPIC, NODLTOPIC,
+-- unchanged.  If the name is taken, created is empty: an error would not wait
+-- for the replicas.  Errors: IDTAKEN (Q or K is in use), NOTOPIC, NODLTOPIC,
 -- TOOMANY (the topic has 1,000), PROJECTLIMIT.
 -- Cost: O(log subscriptions), and O(subscriptions of the topic) for what it
 -- keeps.
@@ -108,7 +109,7 @@ function SubCall.sub_create(root, args)
     end
 
     if Catalog.resource_id(root, 'subscription', name) then
-        return Report.err('EXISTS', 'a subscription of this name exists')
+        return { -1 }
     end
 
     if call('EXISTS', Sub.sub(root, q), Keys.hot(root, q), Keys.queue(root, q),
@@ -166,6 +167,14 @@ function SubCall.sub_create(root, args)
 
     return tell({ active }, root, Catalog.read(root, 'subscription', q))
 end
+
+
+-- sub_exists: replaces sub_create on a full Redis.  Unlike sub_get, it may
+-- write the mark that a wait for replicas needs in a cluster.
+-- Errors: NOSUB.
+-- Cost: O(1).
+SubCall.sub_exists = Catalog.handler('subscription', Catalog.resource_id,
+                                     function() return 1 end)
 
 
 -- sub_get: a subscription.  sub_list: subscriptions in the order of their

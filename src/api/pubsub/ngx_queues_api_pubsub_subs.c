@@ -120,6 +120,15 @@ ngx_queues_api_pubsub_sub_created(ngx_queues_api_t *api,
 {
     ngx_queues_api_pubsub_sub_call_t *create = api->data;
 
+    if (result->unconfirmed) {
+        ngx_str_set(&result->explanation,
+                    "Too few replicas confirmed the subscription in time: a "
+                    "replica is behind or down. The subscription may exist, "
+                    "but a failover can remove it. Retry the request until it "
+                    "succeeds or returns ALREADY_EXISTS. If this lasts, run "
+                    "\"queuectl doctor\" and restore the replica.");
+    }
+
     switch (result->code) {
 
     case NGX_QUEUES_STORE_NO_TOPIC:
@@ -193,7 +202,7 @@ ngx_queues_api_pubsub_sub_create(ngx_queues_api_t *api)
     ngx_queues_api_await(api, ngx_queues_api_pubsub_sub_created,
         ngx_queues_store_invoke_create(&ngx_queues_store_sub_create_function,
                                        &api->root, stored,
-                                       &ngx_queues_store_sub_get_function, "",
-                                       &api->queue, ngx_queues_api_done_any,
+                                       &ngx_queues_store_sub_exists_function,
+                                       "", &api->queue, ngx_queues_api_done_any,
                                        api));
 }

@@ -101,6 +101,8 @@ typedef int64_t            ngx_queues_ACTIVE_t; /* of a reply: the number of
 #define NGX_QUEUES_FUNCTION_COALESCED  0x04  /* has a FUNCTION_many form */
 #define NGX_QUEUES_FUNCTION_ANNOUNCES  0x08  /* all workers get result->active
                                                 before done is called */
+#define NGX_QUEUES_FUNCTION_RESOURCE   0x10  /* waits for replicas too, but
+                                                stores no message */
 #define NGX_QUEUES_FUNCTION_FALLBACK   0x80  /* has a FUNCTION_read form, for a
                                                 Redis that rejects writes */
 
@@ -177,8 +179,8 @@ ngx_int_t ngx_queues_store_start(ngx_queues_store_call_t *call,
 
 /*
  * Like ngx_queues_store_invoke(), for a function that creates a resource.  If
- * Redis is full, the result is still EXISTS if the read-only function "get"
- * finds the resource.  Its only argument is the prefix followed by the name.
+ * Redis is full, the result is still EXISTS if the function "get" finds the
+ * resource.  Its only argument is the prefix followed by the name.
  */
 ngx_int_t ngx_queues_store_invoke_create(const ngx_queues_function_t *function,
     ngx_str_t *root, const void *args, const ngx_queues_function_t *get,

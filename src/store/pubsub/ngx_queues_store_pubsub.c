@@ -5,6 +5,11 @@
 #include "../queue/ngx_queues_store_status.h"
 
 
+typedef struct {
+    ngx_queues_list_t  created;    /* empty if the name is taken */
+} ngx_queues_pubsub_created_t;
+
+
 static const ngx_queues_column_t  ngx_queues_pubsub_name[] = {
     ngx_queues_column_value(name, TEXT),
     ngx_queues_null_column
@@ -119,9 +124,33 @@ static const ngx_queues_column_t  ngx_queues_pubsub_sub_changed[] = {
     ngx_queues_null_column
 };
 
+
+static ngx_int_t
+ngx_queues_store_sub_create_parse(ngx_queues_store_call_t *call,
+    ngx_queues_redis_reply_t *reply, ngx_queues_store_result_t *result)
+{
+    ngx_queues_pubsub_created_t  *subs;
+
+    if (ngx_queues_decode_reply(call, reply, result) != NGX_OK) {
+        return NGX_ERROR;
+    }
+
+    subs = result->reply;
+    result->reply = subs->created.elts;
+
+    if (subs->created.nelts == 0) {
+        result->code = NGX_QUEUES_STORE_EXISTS;
+    }
+
+    return NGX_OK;
+}
+
+
+/* If a failover removed a subscription, publishes would succeed without it. */
+
 const ngx_queues_function_t  ngx_queues_store_sub_create_function = {
     .name = "sub_create",
-    .flags = NGX_QUEUES_FUNCTION_ANNOUNCES,
+    .flags = NGX_QUEUES_FUNCTION_ANNOUNCES|NGX_QUEUES_FUNCTION_RESOURCE,
     .args = ngx_queues_columns(
         ngx_queues_column(ngx_queues_store_sub_t, id, TEXT),
         ngx_queues_column(ngx_queues_store_sub_t, name, TEXT),
@@ -139,7 +168,17 @@ const ngx_queues_function_t  ngx_queues_store_sub_create_function = {
         ngx_queues_column(ngx_queues_store_sub_t, push_id, TEXT),
         ngx_queues_column(ngx_queues_store_sub_t, url, TEXT),
         ngx_queues_column(ngx_queues_store_sub_t, push_options, TEXT)),
-    .reply = ngx_queues_pubsub_sub_changed
+    .reply = ngx_queues_columns(
+        ngx_queues_column_active(ngx_queues_pubsub_created_t),
+        ngx_queues_column_rows(ngx_queues_pubsub_created_t, created, ROWS,
+                               ngx_queues_pubsub_sub_row)),
+    .parse = ngx_queues_store_sub_create_parse
+};
+
+const ngx_queues_function_t  ngx_queues_store_sub_exists_function = {
+    .name = "sub_exists",
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_RESOURCE,
+    .args = ngx_queues_pubsub_name
 };
 
 const ngx_queues_function_t  ngx_queues_store_sub_get_function = {

@@ -197,9 +197,9 @@ typedef struct {
 
 extern const ngx_queues_codec_t  ngx_queues_codec_SUB_FLAGS;
 
-/* Call these two with ngx_queues_store_invoke_create(). */
+/* These are for ngx_queues_store_invoke_create(). */
 extern const ngx_queues_function_t  ngx_queues_store_topic_create_function,
-    ngx_queues_store_sub_create_function;
+    ngx_queues_store_sub_create_function, ngx_queues_store_sub_exists_function;
 
 ngx_queues_store_declare(ngx_queues_store_topic_get, ngx_str_t);
 ngx_queues_store_declare(ngx_queues_store_topic_update,

@@ -63,7 +63,9 @@ subtest 'subscriptions' => sub {
     my @sub = ('q-one-------', 1, 'one', 't', '"labels":{}', 0, 86400, 0);
 
     is_deeply(f(@c), [ -1, @sub ], 'create');
-    is(shown(f(@c)), 'QUEUES EXISTS', 'again');
+    is_deeply(f(@c), [-1], 'again, which creates nothing');
+    is(f('sub_exists', 'one'), 1, 'it exists');
+    is(shown(f('sub_exists', 'none')), 'QUEUES NOSUB', 'another does not');
     is(shown(f(@c[0, 1], 'two', @c[3 .. $#c])), 'QUEUES IDTAKEN', 'the same id');
     is(shown(f($c[0], 'q-two-------', 'two', 'none', @c[4 .. $#c])), 'QUEUES NOTOPIC',
        'of no topic');

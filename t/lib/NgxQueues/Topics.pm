@@ -35,7 +35,7 @@ sub subscribe {
 
     $options{$name} = { %o };
 
-    return ref $reply eq 'ARRAY' ? $q : $reply;
+    return ref $reply eq 'ARRAY' && @$reply > 1 ? $q : $reply;
 }
 
 # an update to other settings
