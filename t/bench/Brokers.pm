@@ -37,7 +37,7 @@ sub build_of {
 
 sub stop {
     Bench::stop_instance($_) for values %instances;
-    NgxQueues::Process::stop($_, 'TERM', 5) for splice @pids;
+    NgxQueues::Process::stop($_, 'TERM', 5) for reverse splice @pids;
     %instances = ();
 }
 
