@@ -56,19 +56,20 @@ ngx_queues_redis_listing_from_info(ngx_str_t *info,
             continue;
         }
 
-        if (!ngx_queues_text_is(&state, "online")) {
-            listing->syncing++;
-            continue;
-        }
+        if (ngx_queues_text_is(&state, "online")) {
+            listed = &listing->elts[listing->nelts++];
 
-        listed = &listing->elts[listing->nelts++];
+        } else {
+            listed = &listing->last_syncing;
+            listing->syncing++;
+        }
 
         listed->address = ngx_queues_redis_listing_address(&host, port);
         listed->host = host;
         listed->port = port;
         listed->offset = offset;
-        listed->silent = ngx_queues_redis_text_number(&line, ",lag=", CR)
-                         >= NGX_QUEUES_REDIS_SILENT_LAG;
+        listed->lag = ngx_queues_redis_text_number(&line, ",lag=", CR);
+        listed->silent = listed->lag >= NGX_QUEUES_REDIS_SILENT_LAG;
     }
 
     return NGX_OK;
@@ -119,6 +120,7 @@ ngx_queues_redis_listing_from_role(ngx_queues_redis_reply_t *reply,
         listed->address = ngx_queues_redis_listing_address(&listed->host, port);
         listed->port = port;
         listed->offset = offset;
+        listed->lag = 0;
         listed->silent = 0;
     }
 

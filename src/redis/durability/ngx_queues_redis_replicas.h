@@ -30,12 +30,14 @@ typedef struct {
     ngx_str_t                    host;          /* points into the reply */
     ngx_uint_t                   port;
     off_t                        offset;        /* acknowledged */
+    off_t                        lag;           /* seconds since its report */
     ngx_uint_t                   silent;
 } ngx_queues_redis_listed_t;
 
 typedef struct {
     off_t                        offset;        /* of the primary */
     ngx_uint_t                   syncing;       /* others, not yet online */
+    ngx_queues_redis_listed_t    last_syncing;  /* if there are any */
     ngx_uint_t                   has_placeholder;   /* that hides replicas */
     ngx_uint_t                   nelts;
     ngx_queues_redis_listed_t    elts[NGX_QUEUES_REDIS_MAX_REPLICAS];
