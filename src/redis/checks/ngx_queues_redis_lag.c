@@ -2,7 +2,7 @@
 /* The check replica_lag, from INFO and from the waits of sends. */
 
 #include "ngx_queues_redis_inspect.h"
-#include "../ngx_queues_redis_text.h"
+#include "../durability/ngx_queues_redis_listing.h"
 
 
 #define NGX_QUEUES_REDIS_MAX_LAG   5        /* seconds */
@@ -16,15 +16,14 @@
 
 static off_t
 ngx_queues_redis_risks_due_offset(ngx_queues_redis_inspect_t *inspect,
-    ngx_str_t *info)
+    off_t offset)
 {
     if (ngx_current_msec - inspect->offset_at
         >= NGX_QUEUES_REDIS_MAX_LAG * 1000)
     {
         inspect->due_offset = inspect->offset;
         inspect->offset_at = ngx_current_msec;
-        inspect->offset = ngx_queues_redis_text_number(info,
-                                                   "\nmaster_repl_offset:", CR);
+        inspect->offset = offset;
     }
 
     return inspect->due_offset;
@@ -72,58 +71,37 @@ ngx_queues_redis_risks_wait_failed(ngx_queues_redis_shard_t *shard,
 ngx_uint_t
 ngx_queues_redis_risks_lag(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
 {
-    off_t       due;
-    u_char      label[sizeof("\nslave:") + NGX_INT_T_LEN];
-    ngx_str_t   line, state, lagging, ip, port;
-    ngx_uint_t  i, online;
+    off_t                        due;
+    ngx_uint_t                   i;
+    ngx_queues_redis_listed_t   *lagging;
+    ngx_queues_redis_listing_t   listing;
 
-    due = ngx_queues_redis_risks_due_offset(shard->inspect, info);
-    online = 0;
+    if (ngx_queues_redis_listing_from_info(info, &listing) != NGX_OK) {
+        return 0;
+    }
 
-    ngx_str_set(&lagging, "");
+    due = ngx_queues_redis_risks_due_offset(shard->inspect, listing.offset);
+    lagging = listing.syncing ? &listing.last_syncing : NULL;
 
-    for (i = 0; /* void */ ; i++) {
-        ngx_sprintf(label, "\nslave%ui:%Z", i);
-
-        line = ngx_queues_redis_text_field(info, (char *) label, CR);
-
-        if (line.len == 0) {
-            break;
-        }
-
-        state = ngx_queues_redis_text_field(&line, ",state=", ',');
-
-        if (!ngx_queues_text_is(&state, "online")) {
-            lagging = line;
-            continue;
-        }
-
-        online++;
-
-        /* a proxy's placeholder has no port, and its offset stays 0 */
-
-        if (ngx_queues_redis_text_number(&line, ",port=", ',') == 0) {
-            continue;
-        }
-
-        if (ngx_queues_redis_text_number(&line, ",offset=", ',') < due
-            || ngx_queues_redis_text_number(&line, ",lag=", ',')
-               > NGX_QUEUES_REDIS_MAX_LAG)
+    for (i = 0; i < listing.nelts; i++) {
+        if (listing.elts[i].offset < due
+            || listing.elts[i].lag > NGX_QUEUES_REDIS_MAX_LAG)
         {
-            lagging = line;
+            lagging = &listing.elts[i];
         }
     }
 
-    if (lagging.len == 0 && ngx_queues_redis_risks_recent_wait(shard)) {
-        return online;
+    if (lagging) {
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_REPLICA_LAG, 1,
+                                     "replica %V:%ui is behind",
+                                     &lagging->host, lagging->port);
+
+    } else if (!ngx_queues_redis_risks_recent_wait(shard)) {
+        ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_REPLICA_LAG, 0,
+                                     "");
     }
 
-    ip = ngx_queues_redis_text_field(&lagging, "ip=", ',');
-    port = ngx_queues_redis_text_field(&lagging, ",port=", ',');
+    /* a proxy's placeholder stands for one replica */
 
-    ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_REPLICA_LAG,
-                                 lagging.len, "replica %V:%V is behind",
-                                 &ip, &port);
-
-    return online;
+    return listing.nelts + listing.has_placeholder;
 }
