@@ -70,6 +70,19 @@ subtest 'the offset of the placeholder' => sub {
     $site->finish;
 };
 
+subtest 'waiting for all replicas' => sub {
+    my ($site, $proxy, $primary, $replica) = service(http => 'queues_redis_replicas all 1s;');
+
+    ok(wait_for(sub { !refusal($site) }), 'sends pass');
+    is(errors($site), '', 'and doctor does not call them paused');
+    like((findings($site, 'few_replicas'))[0]{message}, qr/count is 1,/, 'the placeholder counts as one replica');
+
+    $replica->stop;
+    like(refusal($site), qr/Too few replicas confirmed/, 'without the replica, none is confirmed');
+    is(scalar findings($site, 'replica_lag'), 1, 'which doctor reports');
+    $site->finish;
+};
+
 subtest 'a proxy that rejects WAIT' => sub {
     my ($site, $proxy, $primary, $replica) = service(http => 'queues_redis_replicas 1 2s;', workers => 4);
 

@@ -25,8 +25,11 @@ ngx_queues_redis_risks_paused(ngx_queues_redis_shard_t *shard)
     confirming = ngx_queues_redis_replicas_census(&verdict->replicas)
                      .confirming;
 
+    /* replicas behind a proxy's placeholder confirm without being listed */
+
     ngx_queues_redis_finding_set(shard, NGX_QUEUES_CHECK_SENDS_PAUSED,
                                  verdict->conf->replicas_all
+                                 && !shard->inspect->has_placeholder
                                  && verdict->sends == NGX_QUEUES_REDIS_GATE_OPEN
                                  && verdict->replicas.observed
                                  && confirming < wanted,

@@ -80,6 +80,8 @@ ngx_queues_redis_risks_lag(ngx_queues_redis_shard_t *shard, ngx_str_t *info)
         return 0;
     }
 
+    shard->inspect->has_placeholder = listing.has_placeholder;
+
     due = ngx_queues_redis_risks_due_offset(shard->inspect, listing.offset);
     lagging = listing.syncing ? &listing.last_syncing : NULL;
 
