@@ -72,6 +72,7 @@ ngx_queues_stat_init_zone(ngx_shm_zone_t *zone, void *data)
 
     z->since = ngx_time();
     z->marks.mutex = &shpool->mutex;
+    z->node.mutex = &shpool->mutex;
 
     /* if Redis is down now, nothing is known about the time before */
     z->node.outage.began = ngx_current_msec;

@@ -55,7 +55,7 @@ subtest 'Sentinel' => sub {
     my $server = connecting_node($redis);
 
     is(problems($server), '', 'the first request');
-    is(unknown($server), 'replica_persistence sentinel_quorum',
+    is(unknown($server), 'sentinel_quorum',
        'what the module cannot see');
 
     reload($server, 'queues_redis_replicas 1 500ms;');
@@ -92,7 +92,7 @@ subtest 'Cluster' => sub {
     my $server = connecting_node($redis);
 
     is(problems($server), '', 'the first request');
-    is(unknown($server), 'replica_persistence cluster_coverage',
+    is(unknown($server), 'cluster_coverage',
        'what the module cannot see');
 
     my ($first, $last) = map { $redis->owner($_) } 297, 16383;

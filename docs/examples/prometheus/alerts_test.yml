@@ -246,6 +246,8 @@ tests:
         values: 1x5
       - series: queues_redis_sends_stopped{instance="a", check="shared_database"}
         values: 0x5
+      - series: queues_redis_risk{instance="a", check="unsafe_replica"}
+        values: 1x5
       - series: queues_redis_risk{instance="a", check="partial_wait"}
         values: 1x5
       - series: queues_redis_risk{instance="a", check="clock"}
@@ -291,6 +293,10 @@ tests:
           - exp_labels: { severity: warning, instance: a, check: shared_database }
             exp_annotations:
               summary: The Redis of a fails the check shared_database
+              description: Run 'queuectl doctor' for the fix, or accept the risk with queues_redis_accept.
+          - exp_labels: { severity: warning, instance: a, check: unsafe_replica }
+            exp_annotations:
+              summary: The Redis of a fails the check unsafe_replica
               description: Run 'queuectl doctor' for the fix, or accept the risk with queues_redis_accept.
       - alertname: QueuesRedisMemoryFull
         eval_time: 3m

@@ -8,9 +8,6 @@
 #define NGX_QUEUES_REDIS_MAX_LAG   5        /* seconds */
 #define NGX_QUEUES_REDIS_LAG_HOLD  60       /* seconds after a failed wait */
 
-#define ngx_queues_redis_shard_hash(shard)                                    \
-    ngx_crc32_short((shard)->node->address.data, (shard)->node->address.len)
-
 
 /* Returns the offset that a replica without lag has reached by now. */
 
