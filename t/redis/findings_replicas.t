@@ -165,6 +165,8 @@ subtest 'the period' => sub {
     inspections(5);
     is($replica->calls('config|get'), $reads, 'five inspections do not read it again');
     ok(await_gauge(1, 7), 'a change shows within a minute');
+
+    inspections(3);
     is($replica->calls('config|get'), $reads + 2, 'one worker has read it');
     set(@SAFE);
 };
