@@ -83,13 +83,13 @@ sub subscribed {
     };
 }
 
-# The kinds of connections that nginx has to the node.
+# The kinds of connections that nginx keeps to the node. The check of a replica is too short to count.
 
 sub connections {
     my ($node) = @_;
 
     return join ' ',
-        sort $node->command(qw/CLIENT LIST/) =~ /name=ngx_queues-(\w+)/g;
+        sort $node->command(qw/CLIENT LIST/) =~ /name=ngx_queues-(?!checks)(\w+)/g;
 }
 
 1;
