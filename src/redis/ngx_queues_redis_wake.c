@@ -99,6 +99,10 @@ static void
 ngx_queues_redis_wake_reply(ngx_queues_redis_link_t *l,
     ngx_queues_redis_reply_t *reply)
 {
+    if (ngx_queues_redis_map.durability->notified(l->shard, reply) == NGX_OK) {
+        return;
+    }
+
     /* +PONG, or a rejected PING, only proves that the connection is alive */
 
     if (reply->type == NGX_QUEUES_REDIS_ARRAY) {
@@ -316,6 +320,7 @@ ngx_queues_redis_wake_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
     watches = &ngx_queues_redis_wake.watches;
 
     ngx_queues_redis_link_discard(l, sent, unsent);
+    ngx_queues_redis_map.durability->unsubscribed(l->shard);
 
     l->shard->no_hints = 0;
 

@@ -158,17 +158,18 @@ ngx_queues_redis_refusal_check(u_char *p, u_char *last,
 
 void
 ngx_queues_redis_refusal_write(ngx_queues_redis_inspect_t *inspect,
-    uint64_t checks, ngx_uint_t lacks_wait)
+    uint64_t checks, ngx_uint_t lacks_wait, ngx_uint_t lacks_bus)
 {
     u_char *start = inspect->refusal.data;
     u_char *last = start + ngx_queues_redis_refusal_size();
 
     u_char      *p, *c;
-    ngx_uint_t   check, is_harmful;
+    ngx_uint_t   check, is_harmful, lacks_commands;
 
     p = ngx_slprintf(start, last,
                      "Redis could lose this message, so it was not stored.");
     is_harmful = 0;
+    lacks_commands = lacks_wait || lacks_bus;
 
     for (check = 0; check < NGX_QUEUES_NCHECKS; check++) {
         if (checks & ngx_queues_check_bit(check)) {
@@ -188,6 +189,18 @@ ngx_queues_redis_refusal_write(ngx_queues_redis_inspect_t *inspect,
                   "service too.");
     }
 
+    if (lacks_bus) {
+        p = ngx_slprintf(p, last, " [missing_commands] Redis denies PUBLISH or "
+                         "SUBSCRIBE: nginx needs both to confirm that a "
+                         "primary has not been replaced.");
+
+        p = ngx_queues_redis_refusal_fill(p, last, inspect->safety.denies_bus
+                ? " Run \"ACL SETUSER USER +publish +subscribe '&ngxq:*'\" on "
+                  "every server, and save the ACL."
+                : " Its ACL allows them, so allow them in the proxy or the "
+                  "service too.");
+    }
+
     if (is_harmful) {
         p = ngx_slprintf(p, last, " If this Redis also holds a cache, see "
                          "\"queuectl doctor\".");
@@ -203,8 +216,8 @@ ngx_queues_redis_refusal_write(ngx_queues_redis_inspect_t *inspect,
     }
 
     p = ngx_slprintf(p, last, "%s%s;\" to nginx.conf and reload nginx.",
-                     checks && lacks_wait ? "; " : "",
-                     lacks_wait ? "queues_redis_replicas off" : "");
+                     checks && lacks_commands ? "; " : "",
+                     lacks_commands ? "queues_redis_replicas off" : "");
 
     /* JSON would escape double quotes */
 

@@ -12,7 +12,7 @@
  * 2.5 s.  One that names another primary with a higher epoch overrules the
  * rest.  A reset or a restart sets last-ok-ping-reply to 0 without any reply,
  * so that age counts only if it differs from last-ping-sent.  In a cluster,
- * each primary that responds confirms.
+ * a primary confirms if it hears this one: see _witness.c.
  *
  * Without a lease, calls wait.  Once a replica has also been missing for 2 s,
  * they are rejected, and the worker looks for another primary.  With Sentinel,
@@ -169,6 +169,31 @@ ngx_uint_t ngx_queues_redis_verdict_reached(ngx_queues_redis_verdict_t *verdict,
     ngx_msec_t now);
 
 #pragma GCC visibility pop
+
+
+/*
+ * In a cluster, with "all" or the default: whether a confirmation could change
+ * the verdict now.  The slot map lists "mapped" replicas.
+ */
+
+static ngx_inline ngx_uint_t
+ngx_queues_redis_verdict_needs_witnesses(
+    const ngx_queues_redis_verdict_t *verdict, ngx_uint_t mapped)
+{
+    ngx_queues_redis_census_t  census;
+
+    if (!verdict->started || verdict->sends == NGX_QUEUES_REDIS_GATE_CLOSED
+        || verdict->announced > mapped)
+    {
+        return 1;
+    }
+
+    census = ngx_queues_redis_replicas_census(&verdict->replicas);
+
+    return !ngx_queues_redis_is_blind(verdict)
+           && (census.following < ngx_queues_redis_known_replicas(verdict)
+               || census.confirming < census.counted);
+}
 
 
 #endif /* _NGX_QUEUES_REDIS_VERDICT_H_INCLUDED_ */

@@ -1,7 +1,10 @@
 
 /*
  * Gathers the testimonies of the witnesses.  A worker polls every listed
- * sentinel.  In a cluster, each primary that responds supports the others.
+ * sentinel.  In a cluster, a primary supports those that it hears: see _bus.h.
+ *
+ * With "off" or a number of replicas, it only has to respond.  No send depends
+ * on the release of a replica then, so the ACL need not allow PUBLISH.
  */
 
 #include "ngx_queues_redis_fence.h"
@@ -130,14 +133,20 @@ ngx_queues_redis_witness_testimonies(ngx_queues_redis_shard_t *shard)
         ngx_memzero(testimony, sizeof(ngx_queues_redis_testimony_t));
 
         testimony->witnesses = 1;
-        testimony->supports = ngx_queues_redis_link_usable(
-                                                        other->commands.link);
-        testimony->seen = other->commands.link->received;
 
         if (other == shard) {
             testimony->supports = 1;
             testimony->seen = ngx_current_msec;
             testimony->replicas = shard->fence->mapped;
+
+        } else if (ngx_queues_redis_map.conf->replicas_all) {
+            testimony->supports = ngx_queues_redis_bus_heard(shard, other,
+                                                             &testimony->seen);
+
+        } else {
+            testimony->supports = ngx_queues_redis_link_usable(
+                                                        other->commands.link);
+            testimony->seen = other->commands.link->received;
         }
     }
 
