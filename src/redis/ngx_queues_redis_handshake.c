@@ -271,6 +271,9 @@ ngx_queues_redis_handshake_needed(ngx_queues_redis_link_t *l)
     case NGX_QUEUES_REDIS_HANDSHAKE_SELECT:
         return l->conf->database != 0;
 
+    case NGX_QUEUES_REDIS_HANDSHAKE_PING:
+        return !l->optional;
+
     case NGX_QUEUES_REDIS_HANDSHAKE_ROLE:
         return l->role->functions
                && (l->conf->mode == NGX_QUEUES_CONF_SENTINEL || l->rejection);

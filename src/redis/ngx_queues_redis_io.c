@@ -22,6 +22,7 @@
 static ngx_int_t ngx_queues_redis_link_write_some(ngx_queues_redis_link_t *l);
 static ngx_chain_t *ngx_queues_redis_link_chain(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_link_written(ngx_queues_redis_link_t *l);
+static void ngx_queues_redis_link_end_of_file(ngx_queues_redis_link_t *l);
 static ngx_int_t ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l,
     size_t len);
 static ngx_uint_t ngx_queues_redis_link_needs_nudge(ngx_queues_redis_link_t *l);
@@ -292,6 +293,7 @@ ngx_queues_redis_link_read_handler(ngx_event_t *rev)
         }
 
         if (n == 0) {
+            ngx_queues_redis_link_end_of_file(l);
             ngx_queues_redis_link_lost(l, 0,
                                        "closed by Redis; it may have "
                                        "restarted, or reached maxclients, "
@@ -321,6 +323,24 @@ wait:
         ngx_queues_redis_link_lost(l, 0,
                                    "cannot register the socket event; an "
                                    "earlier line gives the cause");
+    }
+}
+
+
+/* With TLS, nginx also returns 0 for a reset, which leaves no peer. */
+
+static void
+ngx_queues_redis_link_end_of_file(ngx_queues_redis_link_t *l)
+{
+    socklen_t       len;
+    ngx_sockaddr_t  peer;
+
+    len = sizeof(ngx_sockaddr_t);
+
+    if (l->state == NGX_QUEUES_REDIS_LINK_READY
+        && getpeername(l->connection->fd, &peer.sockaddr, &len) == 0)
+    {
+        l->end = NGX_QUEUES_REDIS_LINK_CLOSED;
     }
 }
 

@@ -87,6 +87,14 @@ ngx_queues_redis_link_create(ngx_queues_conf_redis_t *conf,
 }
 
 
+void
+ngx_queues_redis_link_make_optional(ngx_queues_redis_link_t *l)
+{
+    l->optional = 1;
+    l->log_level = ngx_min(l->log_level, NGX_LOG_ALERT);
+}
+
+
 static u_char *
 ngx_queues_redis_link_log(ngx_log_t *log, u_char *buf, size_t len)
 {
@@ -175,6 +183,7 @@ ngx_queues_redis_link_start(ngx_queues_redis_link_t *l)
     }
 
     l->state = NGX_QUEUES_REDIS_LINK_RESOLVING;
+    l->end = NGX_QUEUES_REDIS_LINK_BROKEN;
 
     ngx_queues_redis_peers_start(l);
 }
@@ -196,7 +205,7 @@ ngx_queues_redis_link_ready(ngx_queues_redis_link_t *l)
     ngx_log_error(level, &l->log, 0, "connection for %V is ready",
                   &l->role->name);
 
-    if (l->made) {
+    if (l->made && !l->optional) {
         ngx_queues_stat_add(reconnects, 1);
     }
 
@@ -207,7 +216,7 @@ ngx_queues_redis_link_ready(ngx_queues_redis_link_t *l)
 
     ngx_queues_redis_peers_ready(l);
 
-    ngx_queues_stat_gauge(l->role->gauge, 1);
+    ngx_queues_stat_gauge(l->role->gauge, !l->optional);
 
     l->received = ngx_current_msec;
     l->pinged = 0;
@@ -356,7 +365,13 @@ ngx_queues_redis_link_lost(ngx_queues_redis_link_t *l, ngx_err_t err,
         ngx_queues_redis_link_report(l, err, l->drop ? l->drop : reason);
     }
 
-    if (was == NGX_QUEUES_REDIS_LINK_READY) {
+    if (was > NGX_QUEUES_REDIS_LINK_CONNECTING
+        && (l->drop || err == NGX_ETIMEDOUT))
+    {
+        l->end = NGX_QUEUES_REDIS_LINK_ABANDONED;
+    }
+
+    if (was == NGX_QUEUES_REDIS_LINK_READY && !l->optional) {
         ngx_queues_stat_gauge(l->role->gauge, -1);
 
         /* a timeout comes long after the start of its outage */

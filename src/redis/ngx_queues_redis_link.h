@@ -37,6 +37,15 @@ typedef enum {
 } ngx_queues_redis_link_state_e;
 
 
+/* how a connection or an attempt has ended */
+
+typedef enum {
+    NGX_QUEUES_REDIS_LINK_BROKEN = 0,   /* a firewall can have caused it */
+    NGX_QUEUES_REDIS_LINK_CLOSED,       /* an end of file, while it was ready */
+    NGX_QUEUES_REDIS_LINK_ABANDONED     /* the server rejected it, or hung */
+} ngx_queues_redis_link_end_e;
+
+
 typedef enum {
     NGX_QUEUES_REDIS_HANDSHAKE_AUTH = 0,
     NGX_QUEUES_REDIS_HANDSHAKE_SELECT,
@@ -131,6 +140,7 @@ struct ngx_queues_redis_link_s {
     ngx_queues_redis_shard_t         *shard;        /* NULL for discovery */
 
     ngx_queues_redis_link_state_e     state;
+    ngx_queues_redis_link_end_e       end;          /* for the role's "lost" */
     ngx_queues_redis_handshake_e      step;
     ngx_queues_redis_result_e         rejection;    /* of FUNCTION LOAD, if it
                                                        hid the role */
@@ -171,6 +181,7 @@ struct ngx_queues_redis_link_s {
     ngx_log_t                         log;
     ngx_uint_t                        log_level;
 
+    unsigned                          optional:1;
     unsigned                          pinged:1;     /* and nothing came yet */
     unsigned                          failed:1;     /* since last READY */
     unsigned                          made:1;       /* was READY before */
@@ -212,6 +223,11 @@ struct ngx_queues_redis_link_s {
 ngx_queues_redis_link_t *ngx_queues_redis_link_create(
     ngx_queues_conf_redis_t *conf, ngx_queues_conf_node_t *node,
     const ngx_queues_redis_role_t *role);
+/*
+ * Before the start: keeps it out of the log and the metrics.  It also connects
+ * to a server that is loading its data.
+ */
+void ngx_queues_redis_link_make_optional(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_start(ngx_queues_redis_link_t *l);
 void ngx_queues_redis_link_stop(ngx_queues_redis_link_t *l);
 /* Stops it first. */

@@ -48,7 +48,7 @@ typedef struct {
     uint32_t                     address;
     ngx_msec_t                   lost_at;       /* unless it is in service */
 
-    /* from the last listing that had it; only for messages */
+    /* from the last listing that had it; the verdict does not use them */
     off_t                        offset;
     u_char                       name[NGX_QUEUES_REDIS_REPLICA_NAME];
 
@@ -56,6 +56,7 @@ typedef struct {
     unsigned                     in_service:1;  /* and past its first copy */
     unsigned                     counted:1;     /* "all" waits for it */
     unsigned                     went_silent:1; /* rather than disconnected */
+    unsigned                     retired:1;     /* see _monitor.h */
     unsigned                     matched:1;     /* by the current listing */
 
     /* It has reported an offset, or was out of sight for a while. */

@@ -44,6 +44,7 @@
  * In a cluster, a missing replica pauses sends for a few seconds longer than
  * node_timeout, or than 1.5 node timeouts if it hangs or is cut off, or if INFO
  * is denied.  That includes a replica that loads a copy after it was in sync.
+ * One that is retired (_monitor.h) is released as soon as with Sentinel.
  *
  * A replica's first copy normally delays no send, and standalone mode can take
  * 5 s to notice that it has caught up.  But an idle primary's first replica
