@@ -42,17 +42,19 @@ subtest 'a partition' => sub {
     sends($queue, 'sends resume after it');
 };
 
-subtest 'a dead replica' => sub {
+subtest 'a replica that dies unseen' => sub {
     wait_for { awaited($queue, $primary) == 2 };
     $cluster->synced;
 
     my $fences = fenced($server);
     my $killed = time;
 
+    $cluster->network->cut([$server], [$far]);
     $far->kill;
     sends($queue, 'sends resume');
     cmp_ok(time - $killed, '>', 3, 'but not before node_timeout');
     is(fenced($server), $fences, 'nothing is fenced');
+    $cluster->network->heal;
 };
 
 subtest 'a new replica on the isolated side' => sub {

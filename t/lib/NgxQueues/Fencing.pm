@@ -14,7 +14,7 @@ use NgxQueues::Shards qw/admin_locations send_status/;
 use NgxQueues::Wait;
 
 our @EXPORT_OK = qw/node node_listing health fenced sends keeps_sending awaited
-                    receive_status is_online/;
+                    receive_status is_online monitors released/;
 
 sub node {
     my ($redis, $http, %options) = @_;
@@ -41,6 +41,24 @@ sub is_online {
     my $port = $replica->client_port;
 
     return $primary->command(qw/INFO replication/) =~ /port=$port,state=online/;
+}
+
+# The ids of the workers' connections to a cluster's replica that have queried it.
+
+sub monitors {
+    my ($replica) = @_;
+
+    my @ids = $replica->command(qw/CLIENT LIST/) =~ /^id=(\d+) .* name=ngx_queues-replica .* cmd=info /mg;
+
+    return @ids;
+}
+
+# How often the node has stopped waiting for a replica.
+
+sub released {
+    my ($node) = @_;
+
+    return scalar(() = $node->error_log =~ /sends no longer wait for a failed/g);
 }
 
 sub health { return $_[0]->client->get('/health')->{status} }

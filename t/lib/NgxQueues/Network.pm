@@ -9,6 +9,7 @@ package NgxQueues::Network;
 #
 #     $network->isolate($primary, $sentinel, $nginx);    from everything else
 #     $network->cut([$nginx], [ $redis->sentinels ]);    only between these
+#     $network->reject([$nginx], [$replica]);            resets their connections
 #     $network->heal;
 #
 # Members are NgxQueues::RedisServer and NgxQueues::Server objects. Cuts add up.
@@ -25,7 +26,8 @@ use warnings;
 
 use IO::Socket::INET;
 use List::Util 'any';
-use Socket qw/AF_INET INADDR_LOOPBACK IPPROTO_TCP SOCK_DGRAM TCP_NODELAY/;
+use Socket qw/AF_INET INADDR_LOOPBACK IPPROTO_TCP SOCK_DGRAM SOL_SOCKET
+              SO_LINGER TCP_NODELAY/;
 
 use NgxQueues::Helper;
 use NgxQueues::Process 'slurp';
@@ -48,6 +50,12 @@ sub cut {
     my ($self, @sides) = @_;
 
     return $self->{helper}->call(cut => map { describe(@$_) } @sides);
+}
+
+sub reject {
+    my ($self, @sides) = @_;
+
+    return $self->{helper}->call(cut => map { +{ %{ describe(@$_) }, resets => 1 } } @sides);
 }
 
 sub isolate { my ($self, @members) = @_; return $self->cut(\@members) }
@@ -197,6 +205,15 @@ sub disconnect {
     return;
 }
 
+sub abort {
+    my ($connection) = @_;
+
+    setsockopt $ends{$_}{socket}, SOL_SOCKET, SO_LINGER, pack 'i i', 1, 0
+        for @{ $connection->{fds} };
+
+    return disconnect($connection);
+}
+
 sub connections {
     return map { $_->{connection} }
         grep { $_->{fd} == $_->{connection}{fds}[0] } values %ends;
@@ -232,8 +249,10 @@ sub apply_cuts {
 
             # Without an inode, the client has left and its side is unknown.
 
-            $connection->{cut} = !$inode
-                || any { crosses($inode, $connection->{to}, @$_) } @cuts;
+            my @crossed = grep { $inode && crosses($inode, $connection->{to}, @$_) } @cuts;
+
+            $connection->{cut} = !$inode || @crossed;
+            abort($connection) if any { $_->[0]{resets} } @crossed;
         }
     }
 
