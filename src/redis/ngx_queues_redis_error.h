@@ -32,7 +32,6 @@ ngx_uint_t ngx_queues_redis_error_unknown(ngx_str_t *str);
 ngx_uint_t ngx_queues_redis_error_unavailable(ngx_str_t *str);
 ngx_uint_t ngx_queues_redis_error_permanent(ngx_str_t *str);
 ngx_uint_t ngx_queues_redis_error_of_ping(ngx_str_t *str);
-ngx_uint_t ngx_queues_redis_error_of_subscribe(ngx_str_t *str);
 
 #pragma GCC visibility pop
 

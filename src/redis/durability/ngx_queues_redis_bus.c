@@ -270,8 +270,14 @@ ngx_queues_redis_bus_notified(ngx_queues_redis_shard_t *shard,
 
     if (reply->type == NGX_QUEUES_REDIS_ERROR) {
 
+        /*
+         * A proxy's error may name no command.  If it is for SSUBSCRIBE, a
+         * second one follows for _wake.c, and the confirmation undoes this.
+         */
+
         if (!bus->subscribing
-            || !ngx_queues_redis_error_of_subscribe(&reply->str))
+            || !ngx_queues_redis_error_unavailable(&reply->str)
+            || ngx_queues_redis_error_of_ping(&reply->str))
         {
             return NGX_DECLINED;
         }
@@ -308,10 +314,17 @@ ngx_queues_redis_bus_notified(ngx_queues_redis_shard_t *shard,
 static void
 ngx_queues_redis_bus_subscribed(ngx_queues_redis_shard_t *witness)
 {
+    ngx_queues_redis_bus_t *bus = &witness->fence->bus;
+
     ngx_queues_redis_shard_t  *shard;
 
-    witness->fence->bus.subscribed = 1;
-    witness->fence->bus.rejects_subscribe = 0;
+    bus->subscribing = 0;
+    bus->subscribed = 1;
+
+    if (bus->rejects_subscribe) {
+        bus->rejects_subscribe = 0;
+        bus->paused = 0;
+    }
 
     for (shard = ngx_queues_redis_next_owner(NULL);
          shard;
