@@ -36,6 +36,7 @@ my %documented = (
 );
 
 # Each of these removes one safeguard: the file, its text, and the replacement.
+# Further arguments are those of the search.
 
 my %faults = (
     'the quorum is ignored' =>
@@ -54,6 +55,10 @@ my %faults = (
         [confirm => 'if (verdict->may_be_isolated)', 'if (0)'],
     'a sentinel that was reset has seen the primary' =>
         [testimony => 'report->ping_age <= 0', '1'],
+    'every replica counts as retired' =>
+        [verdict => '!replica->retired', '0', 'clusters'],
+    'a witness need not hear the primary' =>
+        [worker => 'is_published && reaches(m, PRIMARY, host)', '1', 'clusters'],
 );
 
 my %objects = map { $_ => temp_path(basename($_) . '.o') }
@@ -119,18 +124,18 @@ like($manual, qr/^\| \Q$documented{$_}\E/m, "the manual lists $_")
     for sort keys %documented;
 
 for my $name (sort keys %faults) {
-    my ($file, $text, $replacement) = @{ $faults{$name} };
-    my $source = "$sources/ngx_queues_redis_$file.c";
+    my ($file, $text, $replacement, @arguments) = @{ $faults{$name} };
+    my ($source) = grep { m{[/_]$file\.c\z} } keys %objects;
     my $code = slurp($source);
 
     $code =~ s/\Q$text\E/$replacement/ or die "$source lacks \"$text\"\n";
     spurt(temp_path('faulty.c'), $code);
 
     my @others = map { $objects{$_} } grep { $_ ne $source } keys %objects;
-    my $faulty = build('-w', temp_path('faulty.c'), @others);
+    my $faulty = build('-w', "-I$top/t/unit/failover", temp_path('faulty.c'), @others);
 
     for my $setting (@SETTINGS) {
-        my ($found) = search($faulty, $setting, 20_000, 'first');
+        my ($found) = search($faulty, $setting, 20_000, 'first', @arguments);
 
         is($found->{unexplained}, 1, "$setting: a loss is found if $name");
     }

@@ -8,6 +8,7 @@
 
 
 #define GOSSIP_DELAY  1000
+#define REJOIN_DELAY  5000
 
 
 /*
@@ -114,9 +115,24 @@ cluster_tick(model_t *m)
         }
     }
 
-    m->serving = (reachable >= majority);
+    /* after a partition, a primary waits to learn whether it was replaced */
 
-    if (reports >= majority && !m->promoted) {
+    if (reachable < majority) {
+        m->isolated_at = m->now;
+    }
+
+    m->serving = m->now - m->isolated_at >= ngx_min(m->timeout, REJOIN_DELAY);
+
+    /* Redis clears the flag of a primary that responds after two timeouts */
+
+    if (reports >= majority) {
+        m->failed_since = m->failed_since ? m->failed_since : m->now;
+
+    } else if (m->now - m->failed_since > 2 * m->timeout) {
+        m->failed_since = 0;
+    }
+
+    if (m->failed_since && !m->promoted) {
         cluster_elect(m, majority);
     }
 }

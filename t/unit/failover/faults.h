@@ -27,6 +27,7 @@ typedef struct {
 
     ngx_msec_t   electable_at;  /* when a failover last became possible */
     ngx_uint_t   electable;
+    ngx_msec_t   passed_at[HOSTS];      /* a confirmed send that it lacks */
     ngx_uint_t   forced;        /* the sentinel of a manual failover */
     ngx_uint_t   leader_unseen;
     ngx_uint_t   was_reset;

@@ -69,6 +69,10 @@ typedef struct {
     ngx_queues_redis_verdict_t    verdict;
     ngx_queues_redis_testimony_t  testimonies[MAX_WITNESSES + 1];
 
+    /* its connections to a cluster's replicas */
+    ngx_uint_t                    monitors[HOSTS];
+    ngx_msec_t                    closed_at[HOSTS];
+
     ngx_msec_t                    started_at;
     ngx_msec_t                    polls_at;
     ngx_uint_t                    mapped;       /* replicas in the slot map */
@@ -96,6 +100,8 @@ typedef struct {
     worker_t                 worker;
 
     off_t                    offset;        /* of the primary */
+    ngx_msec_t               failed_since;  /* its FAIL flag, or 0 */
+    ngx_msec_t               isolated_at;   /* it last lacked a majority */
     ngx_uint_t               serving;       /* it accepts writes */
     ngx_msec_t               answered_at[HOSTS];    /* each other primary */
 

@@ -1,11 +1,12 @@
 
 /*
- * search all | default ROUNDS [first]
+ * search all | default ROUNDS [first [clusters]]
  *
  * A round is a random history of faults for each number of sentinels and each
  * quorum, and for clusters of one to seven primaries.  Prints the count of each
  * outcome, and the events of the first history that is not explained.  With
- * "first", it ends there.  NGX_QUEUES_SEED selects the histories.
+ * "first", it ends there.  "clusters" skips Sentinel.  NGX_QUEUES_SEED selects
+ * the histories.
  *
  * A loss is explained only by what happened to the servers and the network,
  * never by the state of the verdict.
@@ -51,7 +52,7 @@ set_up(history_t *h, ngx_uint_t witnesses, ngx_uint_t quorum,
     model_t     *m;
     ngx_uint_t   host;
 
-    static const ngx_msec_t  timeouts[] = { 1000, 3000, 8000 };
+    static const ngx_msec_t  timeouts[] = { 1000, 3000, 8000, 15000 };
 
     ngx_memzero(h, sizeof(history_t));
 
@@ -61,7 +62,13 @@ set_up(history_t *h, ngx_uint_t witnesses, ngx_uint_t quorum,
     m->conf.replicas = 1;
     m->conf.replicas_all = 1;
     m->conf.replicas_default = is_default;
-    m->conf.node_timeout = m->timeout = timeouts[draw(3)];
+    m->conf.node_timeout = m->timeout = timeouts[draw(4)];
+
+    /* the operator has not told nginx the cluster's node timeout */
+
+    if (quorum == 0 && draw(4) == 0) {
+        m->conf.node_timeout /= 2 + draw(3);
+    }
 
     m->nwitnesses = m->listed = witnesses;
     m->quorum = quorum;
@@ -116,7 +123,7 @@ static void
 tick(history_t *h)
 {
     model_t     *m;
-    ngx_uint_t   electable;
+    ngx_uint_t   host, electable;
 
     m = &h->model;
 
@@ -141,6 +148,15 @@ tick(history_t *h)
 
     worker_tick(m);
 
+    each_replica(host) {
+        if (m->confirmed <= m->replicas[host].offset) {
+            h->passed_at[host] = 0;
+
+        } else if (h->passed_at[host] == 0) {
+            h->passed_at[host] = m->now;
+        }
+    }
+
     if (m->promoted && m->leader && m->now <= m->witnesses[m->leader].names_at
         && (m->leader >= FIRST_WITNESS + m->listed
             || !reaches(m, WORKER, m->leader)))
@@ -163,6 +179,44 @@ run_for(history_t *h, ngx_msec_t duration)
 }
 
 
+/*
+ * Whether the promoted replica had fallen behind before the failover became
+ * possible.  In a cluster, sends must have paused for it meanwhile, unless the
+ * worker is too new to know it.
+ */
+
+static ngx_uint_t
+was_stale(history_t *h)
+{
+    model_t *m = &h->model;
+    replica_t *promoted = &m->replicas[m->promoted];
+
+    ngx_uint_t  i;
+    ngx_msec_t  passed_at;
+
+    if (promoted->synced_from + MAX_SPREAD > promoted->synced_until) {
+        return 1;
+    }
+
+    if (promoted->synced_until + MAX_SPREAD + TICK >= h->electable_at) {
+        return 0;
+    }
+
+    passed_at = h->passed_at[m->promoted];
+
+    for (i = 0; i < h->nstarts; i++) {
+        if (h->starts[i] + MAX_SPREAD >= promoted->synced_until
+            && h->starts[i] <= passed_at)
+        {
+            return 1;
+        }
+    }
+
+    return !is_cluster(m)
+           || passed_at > promoted->synced_until + m->conf.node_timeout;
+}
+
+
 /* Each explanation is a row of a table in docs/operate/availability.md. */
 
 static outcome_e
@@ -181,9 +235,7 @@ explain(history_t *h)
         return NO_LOSS;
     }
 
-    if (promoted->synced_until + MAX_SPREAD + TICK < h->electable_at
-        || promoted->synced_from + MAX_SPREAD > promoted->synced_until)
-    {
+    if (was_stale(h)) {
         return STALE_REPLICA;
     }
 
@@ -363,7 +415,7 @@ main(int argc, char **argv)
 
             /* quorum 0 stands for a cluster with that many primaries */
 
-            for (quorum = 0; quorum <= witnesses; quorum++) {
+            for (quorum = 0; quorum <= (argc > 4 ? 0 : witnesses); quorum++) {
                 outcome = run_history(&history, witnesses - !quorum, quorum);
 
                 if (counts[outcome]++ == 0 && outcome >= UNEXPLAINED) {

@@ -1,16 +1,17 @@
 
 /*
- * What _fence.c, _held.c, _witness.c and _round.c do around the verdict.  This
- * worker never moves to the new primary, the worst that a real one can do.
+ * What the other files of src/redis do around the verdict.  This worker never
+ * moves to the new primary, the worst that a real one can do.
  */
 
 #include "model.h"
 
 
-#define SLOW_POLL  500
-#define FAST_POLL  200
-#define MAP_AGE    30000
-#define LIMIT      4750     /* 95% of queues_redis_timeout */
+#define SLOW_POLL   500
+#define FAST_POLL   200
+#define MAP_AGE     30000
+#define RETIREMENT  1000
+#define LIMIT       4750    /* 95% of queues_redis_timeout */
 
 
 static void
@@ -31,25 +32,64 @@ worker_ask_sentinels(model_t *m)
 }
 
 
-/* The last testimony is the primary's own. */
+/* The last testimony is the primary's own.  The others pass on its probes. */
 
 static void
 worker_ask_primaries(model_t *m)
 {
-    ngx_uint_t                     i;
+    ngx_uint_t                     i, host, is_published;
     ngx_queues_redis_testimony_t  *testimony;
+
+    is_published = reaches(m, WORKER, PRIMARY)
+                   && ngx_queues_redis_verdict_needs_witnesses(
+                                       &m->worker.verdict, m->worker.mapped);
 
     for (i = 0; i <= m->nwitnesses; i++) {
         testimony = &m->worker.testimonies[i];
         testimony->witnesses = 1;
 
-        if (i == m->nwitnesses || reaches(m, WORKER, FIRST_WITNESS + i)) {
+        host = FIRST_WITNESS + i;
+
+        if (i == m->nwitnesses
+            || (is_published && reaches(m, PRIMARY, host)
+                && reaches(m, WORKER, host)))
+        {
             testimony->supports = 1;
             testimony->seen = m->now;
         }
     }
 
     m->worker.testimonies[m->nwitnesses].replicas = m->worker.mapped;
+}
+
+
+/* A replica that exits closes the worker's connection, if that works. */
+
+static void
+worker_monitor_replicas(model_t *m)
+{
+    worker_t *worker = &m->worker;
+
+    ngx_uint_t                   i, host;
+    ngx_queues_redis_replica_t  *replica;
+
+    for (i = 0; i < worker->verdict.replicas.nelts; i++) {
+        replica = &worker->verdict.replicas.elts[i];
+        host = replica->address;
+
+        if (m->links[WORKER][host] != LINK_UP) {
+            worker->monitors[host] = 0;
+
+        } else if (m->alive[host]) {
+            worker->monitors[host] |= replica->in_service;
+
+        } else if (worker->monitors[host] && worker->closed_at[host] == 0) {
+            worker->closed_at[host] = m->now;
+        }
+
+        replica->retired = worker->closed_at[host] && !replica->in_service
+                           && m->now - worker->closed_at[host] >= RETIREMENT;
+    }
 }
 
 
@@ -70,6 +110,7 @@ worker_poll(model_t *m)
     }
 
     if (is_cluster(m)) {
+        worker_monitor_replicas(m);
         worker_ask_primaries(m);
 
     } else {
