@@ -7,7 +7,6 @@ use strict;
 use warnings;
 
 use Test::More;
-use Time::HiRes 'sleep';
 
 use NgxQueues::Fencing qw/node awaited monitors/;
 use NgxQueues::Process 'free_port';
@@ -119,8 +118,11 @@ $_->{start}->($_->{replica}) for @faults;
 
 my @results = NgxQueues::Sender::steadily(\@senders, sub { $_[0] > 10 });
 
-$_->{primary}->kill for @faults;
+# Otherwise, the others would use much CPU time to reconnect.
+
 $cluster->network->heal;
+$cluster->network->isolate(map { $_->{primary} } @faults);
+$_->{primary}->kill for @faults;
 
 for my $fault (@faults) {
     my $replica = $fault->{replica};
