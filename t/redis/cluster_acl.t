@@ -89,7 +89,7 @@ subtest 'a denied command' => sub {
 
 subtest 'replicas that are in sync' => sub {
     my $metrics = NgxQueues::Metrics->new($server->client);
-    my $calls = sub { sum $replica->calls('client|setname'), map { $cluster->calls($_) } qw/publish subscribe/ };
+    my $calls = sub { sum map { $cluster->calls($_) } qw/publish subscribe/ };
 
     wait_for { awaited($queue, $primary) && monitors($replica) };
 
