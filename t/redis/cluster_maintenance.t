@@ -76,6 +76,11 @@ for my $setup ([ 'one replica, TLS', 1, tls => NgxQueues::Tls->new ], [ 'two rep
         }
 
         await_replicas($replicas);
+        $replica->kill;
+        is($sender->attempt, 201, 'a lone send outlasts the pause');
+        $replica->start;
+
+        await_replicas($replicas);
         $primary->command(qw/CONFIG SET repl-diskless-sync-delay 6/);
         restarts('restarts, and syncs late', $replica);
         $primary->command(qw/CONFIG SET repl-diskless-sync-delay 0/);

@@ -56,7 +56,7 @@ my %faults = (
     'a sentinel that was reset has seen the primary' =>
         [testimony => 'report->ping_age <= 0', '1'],
     'every replica counts as retired' =>
-        [verdict => '!replica->retired', '0', 'clusters'],
+        [verdict => '!replica->retired;', '0;', 'clusters'],
     'a witness need not hear the primary' =>
         [worker => 'is_published && reaches(m, PRIMARY, host)', '1', 'clusters'],
 );
