@@ -51,8 +51,6 @@ my %faults = (
         [verdict => '&& verdict->calls == NGX_QUEUES_REDIS_GATE_CLOSED', '&& 0'],
     'a send is confirmed by a replica that is one write behind' =>
         [confirm => '.offset >= offset', '.offset >= offset - 1'],
-    'a held send outlasts the pause of an isolated primary' =>
-        [confirm => 'if (verdict->may_be_isolated)', 'if (0)'],
     'a sentinel that was reset has seen the primary' =>
         [testimony => 'report->ping_age <= 0', '1'],
     'every replica counts as retired' =>

@@ -245,6 +245,28 @@ test_reused_address(void)
 }
 
 
+/* A primary that may have been replaced rejects new sends, but not old ones. */
+
+static void
+test_held_through_pause(void)
+{
+    start_worker(NGX_QUEUES_CONF_CLUSTER, 1, 100);
+    attach_replica();
+    listing.elts[0].offset = 100;
+    poll_for(1000);
+
+    listing.nelts = 0;
+    verdict.served = now;
+    poll_for(2 * NODE_TIMEOUT);
+
+    sends_wait_for(0, "a cluster releases a replica after its pause");
+    unit_ok(!is_confirmed(101), "... which confirms no earlier send", NULL);
+
+    verdict.served = now;
+    unit_ok(is_confirmed(101), "... until the primary stores another", NULL);
+}
+
+
 static void
 test_offset_zero(void)
 {
@@ -267,6 +289,7 @@ main(void)
     test_idle_primary();
     test_without_info();
     test_reused_address();
+    test_held_through_pause();
     test_offset_zero();
 
     return unit_done();

@@ -62,7 +62,7 @@ static void ngx_queues_redis_survey_finish(ngx_event_t *ev);
 static const ngx_queues_redis_role_t  ngx_queues_redis_survey_role = {
     ngx_string("checks"),
     ngx_string("ngx_queues-checks"),
-    NGX_QUEUES_STAT_LINK_CHECKS,
+    NGX_QUEUES_STAT_LINK_DISCOVERY,
     0,
     ngx_queues_redis_survey_ready,
     ngx_queues_redis_discovery_reply,
@@ -262,7 +262,7 @@ ngx_queues_redis_survey_connect(ngx_queues_redis_survey_t *survey,
     /* one attempt, whose failure is a finding instead of a line in the log */
 
     l->stopped = 1;
-    l->log_level = ngx_min(l->log_level, NGX_LOG_ALERT);
+    ngx_queues_redis_link_make_optional(l);
 
     l->shard = survey->shard;
     l->data = result;
@@ -517,14 +517,7 @@ ngx_queues_redis_survey_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
 
     ngx_queues_redis_link_discard(l, sent, unsent);
 
-    /* a replica that is not in sync can reject the handshake's PING */
-
-    if (l->moved
-        || l->failure == ngx_queues_redis_result_text(NGX_QUEUES_REDIS_LOADING))
-    {
-        survey->is_early = 1;
-
-    } else if (l->failed) {
+    if (l->failed) {
         ngx_queues_redis_survey_unknown(l->data, (char *) l->cause);
     }
 
