@@ -6,6 +6,7 @@ package Replicas;
 use strict;
 use warnings;
 
+use NgxQueues::Process ();
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::SlowSync;
@@ -37,8 +38,6 @@ sub ngx_queues {
         connections => 4096, log_level => 'warn', http => 'queues_push off;',
         server => 'access_log off; keepalive_requests 1000000000;', locations => Bench::locations());
 
-    Bench::pin($instance->worker_pids, $primary->pid, $replica->pid);
-
     return { name => $name, protocol => 'http', instance => $instance, replica => $replica,
              pids => [$instance->pid, $primary->pid, $replica->pid],
              options => [-url => $instance->url . Bench::API . '/p/queues', -key => $instance->key] };
@@ -49,7 +48,14 @@ sub lines {
     my $baseline = $ENV{BENCH_BASELINE_MODULE} ? 'BENCH_BASELINE_MODULE' : 'RELEASE_MODULE';
     my @own = (ngx_queues($disks, MODULE => 'ngx_queues'), ngx_queues($disks, $baseline => 'the baseline'));
     my @servers = (@own, -f ($ENV{BENCH_RABBITMQ} // '') ? RabbitMq::rabbitmq(3, $disks->env) : ());
+    my $cores = Bench::server_core() . ',' . Bench::client_core();
     my @rows;
+
+    # On one core, a replica would wait for its primary's CPU.
+
+    for my $pid (map { ($_, NgxQueues::Process::children($_)) } map { @{ $_->{pids} } } @servers) {
+        system("taskset -a -p -c $cores $pid >/dev/null") == 0 or die "taskset failed\n";
+    }
 
     for (@WORKLOADS) {
         my ($senders, $sync, $messages) = @$_;
