@@ -17,7 +17,7 @@
 
 typedef struct {
     ngx_msec_t  refreshed;
-    ngx_uint_t  stale;          /* a MOVED has come since */
+    ngx_uint_t  stale;          /* a primary has changed since */
 } ngx_queues_redis_cluster_t;
 
 
@@ -244,6 +244,13 @@ ngx_queues_redis_cluster_assign(int64_t first, int64_t last,
 /* "MOVED SLOT HOST:PORT"; an IPv6 address has no brackets */
 
 void
+ngx_queues_redis_cluster_expire(void)
+{
+    ngx_queues_redis_cluster.stale = 1;
+}
+
+
+void
 ngx_queues_redis_cluster_moved(ngx_queues_redis_link_t *l, ngx_str_t *error)
 {
     u_char                       *last;
@@ -253,7 +260,7 @@ ngx_queues_redis_cluster_moved(ngx_queues_redis_link_t *l, ngx_str_t *error)
 
     ngx_queues_stat_add(redirects, 1);
 
-    ngx_queues_redis_cluster.stale = 1;
+    ngx_queues_redis_cluster_expire();
 
     host = *error;
 

@@ -64,6 +64,8 @@ ngx_int_t ngx_queues_redis_discovery_endpoint(ngx_queues_redis_link_t *l,
 
 /* _cluster.c */
 extern const ngx_queues_redis_source_t  ngx_queues_redis_cluster_source;
+/* The next check reads the slot map again. */
+void ngx_queues_redis_cluster_expire(void);
 void ngx_queues_redis_cluster_moved(ngx_queues_redis_link_t *l,
     ngx_str_t *error);
 

@@ -101,7 +101,7 @@ subtest 'replicas that are in sync' => sub {
     }
 
     is($calls->(), $before, 'need no probe');
-    like($replica->command(qw/CLIENT LIST/), qr/name=ngx_queues-replica age=\d+ idle=[2-9]/, 'and no query');
+    like($replica->command(qw/CLIENT LIST/), qr/name=ngx_queues-replica age=\d+ idle=(?![01] )/, 'and no query');
 
     my ($first) = monitors($replica);
     my $log = length $server->error_log;

@@ -10,13 +10,18 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Fencing qw/node awaited is_online monitors released/;
+use NgxQueues::Idle;
 use NgxQueues::RedisCluster;
 use NgxQueues::Sender;
 use NgxQueues::Shards qw/documented_acl queue_on/;
+use NgxQueues::SlowSync;
 use NgxQueues::Tls;
 use NgxQueues::Wait;
 
 my ($cluster, $server, $primary, $sender);
+
+# A server that waits for this machine's disk would be one that hangs.
+my $disks = NgxQueues::SlowSync->new;
 
 # Redis's default, which the other tests turn off
 my @VALIDITY = qw/--cluster-replica-validity-factor 10/;
@@ -42,7 +47,7 @@ sub fails_no_send {
     my $before = released($server);
 
     $is_over //= sub { released($server) > $before };
-    $fault->();
+    $disks->run($fault);
 
     my ($result) = NgxQueues::Sender::steadily([$sender], sub { $_[0] > 1 && $is_over->() });
 
@@ -61,8 +66,10 @@ for my $setup ([ 'one replica, TLS', 1, tls => NgxQueues::Tls->new ], [ 'two rep
     my ($name, $replicas, @options) = @$setup;
 
     subtest $name => sub {
-        $cluster = NgxQueues::RedisCluster->new(replicas => $replicas, aof => 1, @options,
-            password => 'sesame', acl => documented_acl(), config => [@VALIDITY]);
+        $cluster = $disks->run(sub {
+            NgxQueues::RedisCluster->new(replicas => $replicas, aof => 1, @options,
+                password => 'sesame', acl => documented_acl(), config => [@VALIDITY]);
+        });
         $server = node($cluster, '');
         ($primary, my $other) = $cluster->primaries;
         $sender = NgxQueues::Sender->new(queue_on($server, $primary));
@@ -78,7 +85,7 @@ for my $setup ([ 'one replica, TLS', 1, tls => NgxQueues::Tls->new ], [ 'two rep
         await_replicas($replicas);
         $replica->kill;
         is($sender->attempt, 201, 'a lone send outlasts the pause');
-        $replica->start;
+        $disks->run(sub { $replica->start });
 
         await_replicas($replicas);
         $primary->command(qw/CONFIG SET repl-diskless-sync-delay 6/);
@@ -108,5 +115,21 @@ for my $setup ([ 'one replica, TLS', 1, tls => NgxQueues::Tls->new ], [ 'two rep
         $cluster->kill;
     };
 }
+
+# The old primary is restarted next, and its exit is harmless only to a worker that watches it.
+
+subtest 'idle workers' => sub {
+    $cluster = NgxQueues::RedisCluster->new(replicas => 1);
+    $server = node($cluster, '', workers => 3, is_alone => 1);
+    ($primary) = $cluster->primaries;
+
+    my ($replica) = $cluster->replicas_of($primary);
+
+    wait_for { monitors($replica) == 3 } or die "the workers do not watch the replica\n";
+    $cluster->fail_over($primary);
+
+    ok((within_idle { monitors($primary) == 3 } 10), 'follow a planned failover before their slot map expires');
+    $server->finish;
+};
 
 done_testing;

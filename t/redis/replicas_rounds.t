@@ -243,6 +243,16 @@ for my $case (
     };
 }
 
+subtest 'a TIMEOUT as long as the command timeout' => sub {
+    $server = node($primary, 'queues_redis_timeout 100s; queues_redis_replicas 1 100s;');
+    $queue = NgxQueues::Queue->new($server, kind => 'fifo');
+
+    my ($timeout) = commands(sub { statuses(start_send('first')) }) =~ /^"WAIT" "1" "(\d\d+)"/m;
+
+    cmp_ok($timeout, '<=', 95_000, 'the first WAIT ends at the limit of its send');
+    $server->finish;
+};
+
 subtest 'a replica vanishes under a number' => sub {
     start_node(replicas => 1);
     statuses(start_send('first'));

@@ -82,9 +82,7 @@ ngx_queues_redis_verdict_reached(ngx_queues_redis_verdict_t *verdict,
 
     /* the send may be older than the doubt, and a new replica would end it */
 
-    if (verdict->calls != NGX_QUEUES_REDIS_GATE_OPEN
-        || verdict->sends != NGX_QUEUES_REDIS_GATE_OPEN)
-    {
+    if (!ngx_queues_redis_verdict_is_open(verdict)) {
         return 0;
     }
 

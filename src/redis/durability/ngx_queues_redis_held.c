@@ -206,6 +206,12 @@ ngx_queues_redis_held_expired(ngx_queues_redis_shard_t *shard,
 
     verdict = &shard->fence->verdict;
 
+    /* the primary is in doubt, so no replica is to blame */
+
+    if (!ngx_queues_redis_verdict_is_open(verdict)) {
+        return;
+    }
+
     /* with a count, the cause can be a replica that was never there */
 
     slowest = verdict->conf->replicas_all

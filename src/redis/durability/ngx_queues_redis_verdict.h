@@ -125,6 +125,10 @@ typedef struct {
 #define ngx_queues_redis_is_blind(verdict)                                    \
     ((verdict)->no_info && (verdict)->no_role)
 
+#define ngx_queues_redis_verdict_is_open(verdict)                             \
+    ((verdict)->calls == NGX_QUEUES_REDIS_GATE_OPEN                           \
+     && (verdict)->sends == NGX_QUEUES_REDIS_GATE_OPEN)
+
 #define ngx_queues_redis_known_replicas(verdict)                              \
     ngx_max((verdict)->announced, (verdict)->replicas.nelts)
 
