@@ -352,7 +352,7 @@ ngx_queues_redis_survey_listed(void *data, ngx_queues_redis_result_e rc,
         for (i = 0; i < listing.nelts; i++) {
             if (!listing.elts[i].silent) {
                 ngx_queues_redis_survey_connect(survey, &listing.elts[i].host,
-                                                listing.elts[i].port);
+                                                (int64_t) listing.elts[i].port);
             }
         }
 

@@ -178,9 +178,12 @@ ngx_queues_redis_monitor_close(ngx_queues_redis_shard_t *shard)
 {
     ngx_queue_t *monitors = &shard->fence->monitors.queue;
 
-    while (!ngx_queue_empty(monitors)) {
-        ngx_queues_redis_monitor_destroy(
-                      ngx_queues_redis_monitor_data(ngx_queue_head(monitors)));
+    ngx_queue_t  *q, *next;
+
+    for (q = ngx_queue_head(monitors); q != monitors; q = next) {
+        next = ngx_queue_next(q);
+
+        ngx_queues_redis_monitor_destroy(ngx_queues_redis_monitor_data(q));
     }
 }
 
