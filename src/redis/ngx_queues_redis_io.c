@@ -105,6 +105,8 @@ ngx_queues_redis_link_post(ngx_queues_redis_link_t *l, ngx_str_t *args,
 ngx_queues_redis_command_t *
 ngx_queues_redis_link_replied(ngx_queues_redis_link_t *l)
 {
+    ngx_queues_redis_command_t  *cmd;
+
     if (ngx_queue_empty(&l->sent)) {
         ngx_queues_redis_link_drop(l,
                                    "unsolicited reply; check that the server "
@@ -112,7 +114,13 @@ ngx_queues_redis_link_replied(ngx_queues_redis_link_t *l)
         return NULL;
     }
 
-    return ngx_queues_redis_command_shift(&l->sent);
+    cmd = ngx_queues_redis_command_shift(&l->sent);
+
+    if (cmd == l->record_ends[0]) {
+        ngx_queues_redis_tls_record_answered(l);
+    }
+
+    return cmd;
 }
 
 
@@ -171,12 +179,10 @@ ngx_queues_redis_link_write_some(ngx_queues_redis_link_t *l)
         ngx_queues_redis_link_written(l);
     }
 
-    /* TLS collects records */
-
-    if (c->ssl && c->write->ready) {
-        if (c->send_chain(c, NULL, 0) == NGX_CHAIN_ERROR) {
-            return NGX_ERROR;
-        }
+    if (!ngx_queues_redis_tls_waits(l)
+        && ngx_queues_redis_tls_flush(l) != NGX_OK)
+    {
+        return NGX_ERROR;
     }
 
     /*
@@ -393,11 +399,15 @@ ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l, size_t len)
         }
     }
 
-    if (!l->nudge.timer_set && !ngx_queue_empty(&l->sent)
-        && l->role->functions)
-    {
+    if (!l->role->functions || ngx_queue_empty(&l->sent)) {
+        return NGX_OK;
+    }
+
+    if (!l->nudge.timer_set) {
         ngx_add_timer(&l->nudge, NGX_QUEUES_REDIS_NUDGE);
     }
+
+    ngx_queues_redis_widen(l);
 
     return NGX_OK;
 }
@@ -493,5 +503,5 @@ ngx_queues_redis_link_ping_first(ngx_queues_redis_link_t *l)
 
     ngx_queues_redis_command_move(&l->unsent, &others);
 
-    return rc;
+    return rc == NGX_OK ? ngx_queues_redis_tls_flush(l) : rc;
 }

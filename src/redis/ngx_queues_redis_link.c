@@ -393,6 +393,8 @@ ngx_queues_redis_link_lost(ngx_queues_redis_link_t *l, ngx_err_t err,
 
     /* what the role calls may issue new commands: they are not these */
 
+    ngx_memzero(l->record_ends, sizeof(l->record_ends));
+
     ngx_queues_redis_command_take(&sent, &l->sent);
     ngx_queues_redis_command_take(&unsent, &l->unsent);
 

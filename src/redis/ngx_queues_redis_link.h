@@ -154,6 +154,9 @@ struct ngx_queues_redis_link_s {
     ngx_uint_t                        nunsent;      /* since the last write */
     ngx_queue_t                       sent;         /* reply outstanding */
 
+    /* the last commands of short TLS records that have no reply yet */
+    ngx_queues_redis_command_t       *record_ends[2];
+
     ngx_event_t                       retry;        /* ends the pause */
     ngx_event_t                       limit;        /* of the attempt, and of
                                                        the last replies */
@@ -177,6 +180,8 @@ struct ngx_queues_redis_link_s {
     ngx_msec_t                        received;     /* when anything came */
     ngx_uint_t                        silence;      /* shard checks since */
     ngx_msec_t                        upload_timeout;
+    ngx_msec_t                        widened;      /* the last padding */
+    ngx_msec_t                        widen_pause;  /* until the next */
 
     ngx_log_t                         log;
     ngx_uint_t                        log_level;
@@ -325,8 +330,16 @@ ngx_int_t ngx_queues_redis_password_next(ngx_queues_redis_link_t *l);
 /* Sends AUTH on the open connections if the file has changed. */
 void ngx_queues_redis_password_renew(ngx_queues_redis_shard_t *shard);
 
+/* _widen.c: after replies, makes Redis read more per sync if it is behind */
+void ngx_queues_redis_widen(ngx_queues_redis_link_t *l);
+
 /* _tls.c */
 void ngx_queues_redis_tls_start(ngx_queues_redis_link_t *l);
+/* Writes what nginx has collected for the next record, if there is TLS. */
+ngx_int_t ngx_queues_redis_tls_flush(ngx_queues_redis_link_t *l);
+/* Whether that record should collect further commands until a reply comes. */
+ngx_uint_t ngx_queues_redis_tls_waits(ngx_queues_redis_link_t *l);
+void ngx_queues_redis_tls_record_answered(ngx_queues_redis_link_t *l);
 
 /* _handshake.c */
 void ngx_queues_redis_handshake_start(ngx_queues_redis_link_t *l);

@@ -210,3 +210,54 @@ ngx_queues_redis_tls_literal(ngx_str_t *host)
 
     return ngx_inet_addr(host->data, host->len) != INADDR_NONE;
 }
+
+
+/*
+ * Redis reads one record per turn of its event loop, and then syncs its disk.
+ * With a record for each write, a worker would get one call per sync.  So only
+ * two short records are outstanding: one for this turn, and one for the next.
+ * nginx writes full records regardless.
+ */
+
+ngx_int_t
+ngx_queues_redis_tls_flush(ngx_queues_redis_link_t *l)
+{
+    ngx_connection_t *c = l->connection;
+
+    if (c->ssl == NULL || !c->buffered || !c->write->ready) {
+        return NGX_OK;
+    }
+
+    if (c->send_chain(c, NULL, 0) == NGX_CHAIN_ERROR) {
+        return NGX_ERROR;
+    }
+
+    /* only a record that has left is sure to get a reply */
+
+    if (!c->buffered && l->state == NGX_QUEUES_REDIS_LINK_READY
+        && l->role->functions && !ngx_queue_empty(&l->sent))
+    {
+        l->record_ends[l->record_ends[0] != NULL] =
+            ngx_queue_data(ngx_queue_last(&l->sent), ngx_queues_redis_command_t,
+                           queue);
+    }
+
+    return NGX_OK;
+}
+
+
+ngx_uint_t
+ngx_queues_redis_tls_waits(ngx_queues_redis_link_t *l)
+{
+    return l->record_ends[1] && !ngx_exiting && !ngx_terminate;
+}
+
+
+void
+ngx_queues_redis_tls_record_answered(ngx_queues_redis_link_t *l)
+{
+    l->record_ends[0] = l->record_ends[1];
+    l->record_ends[1] = NULL;
+
+    ngx_post_event(&l->flush, &ngx_posted_events);
+}
