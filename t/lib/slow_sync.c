@@ -4,6 +4,7 @@
  * NgxQueues::SlowSync.
  */
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -27,12 +28,32 @@ read_number(const char *path)
 }
 
 
+static void
+count_sync(void)
+{
+    int  fd;
+
+    fd = open("syncs", O_WRONLY|O_APPEND);
+    if (fd == -1) {
+        return;
+    }
+
+    if (write(fd, ".", 1) != 1) {
+        abort();
+    }
+
+    (void) close(fd);
+}
+
+
 int
 fdatasync(int fd)
 {
     long  ms;
 
     /* Redis runs in its data directory */
+
+    count_sync();
 
     ms = read_number("next_sync");
 

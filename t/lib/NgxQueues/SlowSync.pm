@@ -8,6 +8,7 @@ package NgxQueues::SlowSync;
 #     $disks->every(4);                in ms, for all of its servers
 #     $disks->every(1500, $redis);     for one Redis; 0 ends that
 #     $disks->once(3000, $redis);
+#     $disks->count($redis, sub { … });    its syncs while the code runs
 
 use strict;
 use warnings;
@@ -52,6 +53,17 @@ sub once {
     my ($self, $ms, $redis) = @_;
 
     return write_number($redis->dir . '/next_sync', $ms);
+}
+
+sub count {
+    my ($self, $redis, $code) = @_;
+
+    my $file = $redis->dir . '/syncs';
+
+    spurt($file, '');
+    $code->();
+
+    return -s $file || 0;
 }
 
 1;
