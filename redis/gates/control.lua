@@ -3,23 +3,26 @@
 local Control = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Interruptions, Record = require('gates.interruptions'), require('gates.record')
+local Transient = require('gates.transient')
 local call = redis.call
 
 local LAST = '999'          -- the index of the last gate that is read
 
 
 -- paused_until is 0 unless the gate is paused.  During a hold, the counts may
--- lack the tickets of workers that have yet to register.
+-- lack the tickets of workers that have yet to register.  After a restart or a
+-- failover, the gate has no counters until a worker's call starts that hold.
 local function append_gate(reply, gate)
-    if not gate.running then
+    if not gate.version then
         return reply
     end
+
+    local is_holding = not gate.running or gate.hold_until > Context.now()
 
     return Lib.append(reply, gate.name, gate.max_concurrency, gate.group_limit,
                       gate.max_waiting,
                       gate.paused_until > Context.now() and gate.paused_until or 0,
-                      gate.running, gate.waiting,
-                      gate.hold_until > Context.now() and 1 or 0,
+                      gate.running or 0, gate.waiting or 0, is_holding and 1 or 0,
                       Interruptions.unreachable_until(gate, Context.now()))
 end
 
@@ -50,7 +53,7 @@ function Control.gate_update(root, args)
     local gate, now = Record.open(root, args.name), Context.now()
     local pause = tonumber(args.pause)
 
-    if not gate.running then
+    if not gate.version then
         return {}
     end
 
@@ -62,16 +65,17 @@ function Control.gate_update(root, args)
         gate.paused_until = pause > 0 and math.min(now + pause, Record.FOREVER) or 0
     end
 
+    Record.change_settings(gate, now)
+    Record.notify_all(gate)
+
     -- After an outage, a pause can arrive before the workers have reported the
     -- requests that they started alone.  A drain must wait for those.  An idle gate
     -- looks the same.
-    if pause and pause > 0 and now - gate.seen >= Record.HOLD then
+    if pause and pause > 0 and gate.running and now - gate.seen >= Record.HOLD then
+        Transient.begin(gate)
         Record.hold(gate, now)
         call('HSET', gate.key, 'c', Record.counters(gate))
     end
-
-    Record.change_settings(gate, now)
-    Record.notify_all(gate)
 
     return append_gate({}, gate)
 end

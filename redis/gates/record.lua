@@ -5,6 +5,7 @@
 --     G           hash:
 --         v         the format version
 --         s         the settings, in the order of SETTINGS
+--         r         optional: the run_id of the Redis that has the current tickets
 --         c         the counters, in the order of COUNTERS
 --         i         optional: the times in INTERRUPTIONS
 --         w:WORKER  "registration number renewed grants": see gates/sync.lua
@@ -14,11 +15,13 @@
 --     G:waiting   sorted set by name: ticket .. registration
 --     G:turns     sorted set: group with waiters → its rank
 --
--- Maintenance deletes them through lib/lifetime.lua.
+-- Only root:gates, v, s, r, the deadlines and a reset are synced and replicated: see
+-- gates/transient.lua.  Maintenance deletes the keys through lib/lifetime.lua.
 
 local Record = ...
 local Lib, Lifetime = require('lib.lib'), require('lib.lifetime')
 local Project, Report = require('lib.project'), require('lib.report')
+local Transient = require('gates.transient')
 local call, try, text = redis.call, redis.pcall, Lib.text
 local concat, match = table.concat, string.match
 
@@ -71,11 +74,11 @@ end
 
 
 -- Returns the gate, and the optional worker's field.  gate.version is nil if the
--- gate has no settings, and gate.running if it has no counters.
+-- gate has no settings, and gate.running if it has no current counters.
 function Record.open(root, name, worker)
     local key = root .. ':gate:' .. name
-    local fields = try('HMGET', key, 'v', 's', 'c', 'w:' .. (worker or ''), 'i')
-    local gate = { root = root, name = name, key = key, groups = {},
+    local fields = try('HMGET', key, 'v', 's', 'c', 'w:' .. (worker or ''), 'i', 'r')
+    local gate = { root = root, name = name, key = key, groups = {}, run_id = fields[6],
                    leases = key .. ':leases', tickets = key .. ':tickets',
                    queue = key .. ':waiting', turns = key .. ':turns',
                    interrupted_at = 0, failing_since = 0, failed_at = 0 }
@@ -83,6 +86,7 @@ function Record.open(root, name, worker)
     Report.check_version(fields[1], 'gate', name)
 
     if unpack_into(gate, SETTINGS, { match(fields[2] or '', SETTINGS_PATTERN) })
+        and not Transient.is_stale(gate)
     then
         unpack_into(gate, COUNTERS, { match(fields[3] or '', COUNTERS_PATTERN) })
     end
@@ -143,6 +147,7 @@ function Record.reset(gate)
         gate[name] = 0
     end
 
+    gate.run_id = false
     Record.write_settings(gate)
 end
 

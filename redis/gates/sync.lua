@@ -6,10 +6,10 @@
 -- have granted to it since.  An idle worker's renewal time is 0, so that its next
 -- call shortens the lease again.
 --
--- A hold starts if the gate is new, its state is older than a worker's last call, or a
--- worker returns with running requests.  It also starts for a pause after 1.5 seconds
--- without a call, and after 3 seconds without a call if requests were running or the
--- caller replaces its registration.
+-- A hold starts if the gate is new to this Redis process, its state is older than a
+-- worker's last call, or a worker returns with running requests.  It also starts for a
+-- pause after 1.5 seconds without a call, and after 3 seconds without a call if requests
+-- were running or the caller replaces its registration.
 --
 -- A gate without tickets or a hold is idle.  Its subscribed workers call every 30
 -- seconds, for a 90-second lease.  Changed settings and a lost gate are announced on
@@ -21,6 +21,7 @@ local Clock, Context = require('lib.clock'), require('lib.context')
 local Interruptions = require('gates.interruptions')
 local Lib, Report = require('lib.lib'), require('lib.report')
 local Record, Tickets = require('gates.record'), require('gates.tickets')
+local Transient = require('gates.transient')
 local call, try, text = redis.call, redis.pcall, Lib.text
 local find, match, sub = string.find, string.match, string.sub
 
@@ -294,6 +295,7 @@ function Sync.gate_sync(root, args)
 
     gate.grants = {}
     apply_settings(gate, args, now)
+    Transient.begin(gate)
 
     if args[REPLACES] == '1' and number > (last or 0) then
         worker = register(gate, args, worker)

@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
-# Failovers with Sentinel and Cluster, a slot migration and a partition.
+# Failovers with Sentinel and Cluster, a slot migration, a partition and a restart.
+# GATE_MODULE gives the second node another build.
 
 use strict;
 use warnings;
@@ -10,9 +11,16 @@ use Test::More;
 use NgxQueues::Gates;
 use NgxQueues::RedisCluster;
 use NgxQueues::RedisSentinel;
+use NgxQueues::RedisServer;
 use NgxQueues::Wait;
 
 my $ROOT = 'ngxq:{o/p}';
+
+sub site {
+    my ($redis) = @_;
+
+    return NgxQueues::Gates->new(nodes => 2, redis => $redis, modules => [ undef, $ENV{GATE_MODULE} ]);
+}
 
 # Each node fills its local limit and has a waiter, so nothing may start whether
 # or not the event lasts long enough for the local fallback.
@@ -54,9 +62,10 @@ sub survives {
 
 {
     my $redis = NgxQueues::RedisSentinel->new(replicas => 2, relayed => 1);
-    my $site = NgxQueues::Gates->new(nodes => 2, redis => $redis);
+    my $site = site($redis);
 
     survives($site, 'Sentinel: a planned failover', sub { $redis->fail_over });
+    survives($site, 'Sentinel: another one', sub { $redis->fail_over });
 
     subtest 'a cut-off node misses a new pause' => sub {
         $redis->network->isolate($site->node(1));
@@ -80,7 +89,7 @@ sub survives {
 
 {
     my $redis = NgxQueues::RedisSentinel->new;
-    my $site = NgxQueues::Gates->new(nodes => 2, redis => $redis);
+    my $site = site($redis);
     my $primary = $redis->primary;
 
     survives($site, 'Sentinel: the primary dies', sub { $primary->kill; $redis->fail_over });
@@ -89,7 +98,7 @@ sub survives {
 
 {
     my $redis = NgxQueues::RedisCluster->new(replicas => 1, shards => 2);
-    my $site = NgxQueues::Gates->new(nodes => 2, redis => $redis);
+    my $site = site($redis);
 
     survives($site, 'Cluster: the slot moves', sub {
         my $finish = $redis->begin_move($ROOT, grep { $_ != $redis->owner($ROOT) } $redis->primaries);
@@ -97,6 +106,12 @@ sub survives {
         wait_for { $site->offline_workers(0) == 2 };
         $finish->();
     });
+
+    if ($redis->has_atomic_move) {
+        survives($site, 'Cluster: the slot moves atomically', sub {
+            $redis->move_atomically($ROOT, grep { $_ != $redis->owner($ROOT) } $redis->primaries);
+        });
+    }
 
     survives($site, 'Cluster: the primary dies', sub {
         my $primary = $redis->owner($ROOT);
@@ -106,6 +121,17 @@ sub survives {
         $redis->fail_over($primary);
     });
 
+    $site->finish;
+    is_deeply([ $redis->check ], [], 'the keys are consistent');
+}
+
+{
+    my $redis = NgxQueues::RedisServer->new(aof => 1, config => [qw/--appendfsync always/]);
+    my $site = site($redis);
+
+    survives($site, 'a restart without tickets', sub { $redis->kill; $redis->start });
+    survives($site, 'a restart with tickets', sub { $redis->rewrite_aof; $redis->kill; $redis->start });
+    survives($site, 'a restart with finished tickets', sub { $redis->kill; $redis->start });
     $site->finish;
     is_deeply([ $redis->check ], [], 'the keys are consistent');
 }

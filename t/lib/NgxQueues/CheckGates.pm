@@ -31,12 +31,17 @@ sub gate {
     my ($fields, $leases, $tickets, $waiting, $turns, $index, $deadlines) =
         map { +{ @$_ } } @{ $redis->call('EVAL', $READ, @keys + 1, @keys, "$root:ex") };
 
-    return 'has no settings or counters' if !$fields->{s} || !$fields->{c};
+    return 'has no settings' if !$fields->{s};
 
     my @problems = map { "$_ is never deleted" } grep { !$deadlines->{$_} } @keys;
     my ($running, $waiters, %counts, %stored, %ranks) = (0, 0);
 
     push @problems, 'is not listed' if !$index->{$name};
+
+    # Only the Redis process that the gate names has its tickets and counters.
+
+    return @problems if $fields->{r} && $redis->call('INFO', 'server') !~ /^run_id:$fields->{r}\b/m;
+    return @problems, 'has no counters' if !$fields->{c};
 
     for my $entry (sort keys %$tickets) {
         my ($registration, $ticket) = unpack 'a26 a*', $entry;
