@@ -1,17 +1,22 @@
 package Gates;
 
 # Gates: their Redis calls and CPU, the handover of a slot, the memory of waiting
-# requests, and restarts of the application.
+# requests, restarts of the application, and a slow disk.
 
 use strict;
 use warnings;
 
 use List::Util 'sum';
 use POSIX ();
+use Socket ();
 use Time::HiRes qw/sleep time/;
 
 use NgxQueues::Gates ();
+use NgxQueues::Process ();
+use NgxQueues::RedisServer;
 use NgxQueues::Server;
+use NgxQueues::SlowSync;
+use NgxQueues::SteppedApp;
 use NgxQueues::Wait;
 
 use Bench;
@@ -24,6 +29,10 @@ use constant {
     HANDOVERS => 300,
     WAITERS => 5000,
     RESTARTS => 6,
+    SYNC_MS => 4,
+    SLOTS => 8,
+    REQUEST_MS => 20,
+    SLOW_LONE_REQUESTS => 100,
 };
 
 sub get_file { my ($path) = @_; return Bench::file("GET $path HTTP/1.1\r\nHost: localhost\r\n\r\n") }
@@ -210,6 +219,111 @@ END
     $broker->redis->shutdown;
 
     return handover();
+}
+
+# A process that serves each request in REQUEST_MS, until the benchmark ends.
+
+sub fork_application {
+    my ($app) = @_;
+
+    my $parent = $$;
+    my $pid = fork // die "fork: $!\n";
+
+    return $pid if $pid;
+
+    local @SIG{qw/TERM INT/} = ('DEFAULT') x 2;
+    $app->listener->sockopt(Socket::SO_RCVTIMEO, pack 'l!l!', 1, 0);
+
+    while (getppid == $parent) {
+        my $socket = $app->listener->accept or next;
+
+        sysread $socket, my $request, 4096;
+        sleep REQUEST_MS / 1000;
+        $app->respond({ socket => $socket }, body => '');
+    }
+
+    return POSIX::_exit(0);
+}
+
+sub slow_site {
+    my ($disks, $module, $busy_app) = @_;
+
+    my $redis = $disks->run(sub { NgxQueues::RedisServer->new(aof => 1, config => [qw/--appendfsync always/]) });
+    my $address = $busy_app->address;
+
+    return NgxQueues::Gates->new(gate => 'max_concurrency=' . SLOTS, modules => [$module], redis => $redis,
+                                 log_level => 'warn', http => 'queues_push off;', locations => <<"END");
+location /gated/busy  { queues_wait o/p/app timeout=5m; proxy_pass http://$address; }
+location /gated/lone  { queues_wait o/p/app timeout=5m; proxy_pass http://APP; }
+location /direct/busy { proxy_pass http://$address; }
+location /direct/lone { proxy_pass http://APP; }
+END
+}
+
+sub slow_round {
+    my ($disks, $site, $path, $clients) = @_;
+
+    my $client = $site->node->client(key => undef);
+    my $rate = Bench::on($site->node, sub { blast(2, c => $clients, r => get_file("$path/busy"))->{rate} });
+    my @ms;
+
+    wait_for { $site->counts eq '0 0' } or die "the gate does not drain\n";
+
+    my $syncs = $disks->count($site->redis, sub {
+        for (1 .. SLOW_LONE_REQUESTS) {
+            my $start = time;
+            my $pending = $client->start(GET => "$path/lone");
+
+            $site->app->has_connection(20) or die "the request does not start\n";
+            push @ms, 1000 * (time() - $start);
+            $site->app->serve;
+            NgxQueues::Gates::statuses($pending) == 200 or die "a request has failed\n";
+
+            # The slot's release must not delay the next request.
+            sleep 2 * SYNC_MS / 1000;
+        }
+    });
+
+    return { rate => $rate, ms => median(@ms), syncs => $syncs / SLOW_LONE_REQUESTS };
+}
+
+sub slow_disk {
+    my $app = NgxQueues::SteppedApp->new;
+    my @pids = map { fork_application($app) } 1 .. 2 * SLOTS;
+    my $disks = NgxQueues::SlowSync->new;
+    my @sites = map { slow_site($disks, $ENV{$_} // die("$_ is not set\n"), $app) } qw/MODULE RELEASE_MODULE/;
+
+    # Without a gate, the clients limit the concurrency.
+
+    my @cases = ((map { [ $_, '/gated', 4 * SLOTS ] } @sites), [ $sites[0], '/direct', SLOTS ]);
+    my @runs;
+
+    $disks->every(SYNC_MS);
+
+    for my $round (1 .. rounds) {
+        push @{ $runs[$_] }, slow_round($disks, @{ $cases[$_] }) for $round % 2 ? 0 .. $#cases : reverse 0 .. $#cases;
+    }
+
+    $disks->every(0);
+    Bench::stop_instance($_->node) for @sites;
+    NgxQueues::Process::stop($_, 'TERM', 5) for @pids;
+
+    my $medians = sub {
+        my ($figure, $format) = @_;
+
+        return map { sprintf $format, median(map { $_->{$figure} } @$_) } @runs;
+    };
+    my $share = median(map { $runs[0][$_]{rate} / $runs[2][$_]{rate} } 0 .. $#{ $runs[0] });
+    my ($syncs) = $medians->(syncs => '%.2f');
+
+    summary_table('With ' . SYNC_MS . ' ms per sync', [ 'Workload', 'ngx_queues', 'Last release', 'Without a gate' ],
+        [ 'A gate with ' . SLOTS . ' slots and requests of ' . REQUEST_MS . ' ms, per second', $medians->(rate => '%.0f') ],
+        [ 'Time until a lone gated request reaches the application, ms', $medians->(ms => '%.1f') ],
+        [ 'Syncs per lone gated request', $medians->(syncs => '%.2f') ]);
+
+    return row('A gate with ' . SYNC_MS . ' ms per sync', internal => 1,
+               values => [[sprintf('%.2fx the rate without a gate', $share), $share >= 0.9, '>= 0.9'],
+                          ["$syncs syncs per lone request", $syncs <= 0.2, '<= 0.2']]);
 }
 
 1;

@@ -38,6 +38,8 @@ sub address {
     return $self->{path} ? "unix:$self->{path}" : "127.0.0.1:$self->{port}";
 }
 
+sub listener { my ($self) = @_; return $self->{listener} }
+
 sub up {
     my ($self) = @_;
 
