@@ -25,6 +25,10 @@ use constant {
     API => '/v1/organizations/o/projects',
     BASE => 'none',             # the project that "return 200" answers for
     BODY => 'x' x 200,
+
+    # Unlike the tests' list, this leaves the checks of the AOF in force.
+    RISKS => 'no_maxmemory memory_high slow_disk few_replicas replica_lag '
+             . 'missing_replica global_keys secret_mismatch config_mismatch',
 };
 
 my $program;
@@ -64,14 +68,21 @@ sub start {
     $client = $server->client(timeout => 30);
 }
 
+# The options of a Redis that syncs before it confirms, as the module requires
+
+sub synced_redis {
+    my (@config) = @_;
+
+    return aof => 1, config => [qw/--appendfsync always --auto-aof-rewrite-percentage 0/, @config];
+}
+
 # nginx with a build of the module, and its own Redis
 
 sub instance {
     my ($module, @redis_options) = @_;
 
     return NgxQueues::Server->new(
-        redis => { aof => 1, config => ['--auto-aof-rewrite-percentage', 0,
-                                        @redis_options] },
+        redis => { synced_redis(@redis_options) }, accept => RISKS,
         module => $module, connections => 16384, log_level => 'warn',
         main => 'worker_rlimit_nofile 20000;', http => 'queues_push off;',
         server => 'access_log off; keepalive_requests 1000000000;',

@@ -19,6 +19,8 @@ use Bench;
 our $BODY = Bench::json_body(200);
 my $SIZE = length $BODY;
 
+our $is_pinned = 1;             # servers share one core, and clients have another
+
 my (%instances, @pids);
 
 # nginx and Redis on one core, for the module in an environment variable
@@ -81,19 +83,28 @@ sub ngx_queues {
     };
 }
 
-# The peers take the options sync (fsync before each confirmation) and spread
-# (the number of queues).
+sub has_nats { return -f ($ENV{BENCH_NATS} // '') }
 
-sub nats {
-    my ($program, %options) = @_;
+# Returns its name, port and process id.
+
+sub start_nats {
+    my (@launcher) = @_;
 
     my ($port, $dir) = (free_port(), temp_dir());
-    my $sync = $options{sync} ? ', sync_interval: always' : '';
 
-    spurt("$dir/conf", qq(jetstream { store_dir: "$dir"$sync }\n));
+    spurt("$dir/conf", qq(jetstream { store_dir: "$dir", sync_interval: always }\n));
 
-    my $pid = daemon($port, $program, '-a', '127.0.0.1', '-p', $port,
-                     '-c', "$dir/conf");
+    return 'NATS ' . version($ENV{BENCH_NATS}), $port,
+           daemon($port, @launcher, $ENV{BENCH_NATS}, '-a', '127.0.0.1', '-p', $port, '-c', "$dir/conf");
+}
+
+# The peers sync before each confirmation. They take the option spread (the
+# number of queues).
+
+sub nats {
+    my (%options) = @_;
+
+    my ($name, $port, $pid) = start_nats();
     my $publish = sub {
         "PUB $_[0] inbox.\@\@\@\@ " . length($_[1]) . "\r\n$_[1]\r\n";
     };
@@ -118,7 +129,7 @@ sub nats {
                                          encode_json($body))));
     }
 
-    return peer('NATS ' . version($program), \%load,
+    return peer($name, \%load,
         produce => sub { $publish->($queue, $BODY) x $_[0] },
         consume => sub {
             $publish->("\$JS.API.CONSUMER.MSG.NEXT.$queue.c", $_[0]);
@@ -130,7 +141,7 @@ sub beanstalkd {
 
     my $port = free_port();
     my $pid = daemon($port, 'beanstalkd', '-l', '127.0.0.1', '-p', $port,
-                     '-b', temp_dir(), '-f', $options{sync} ? 0 : 1000);
+                     '-b', temp_dir(), '-f', 0);
     my $name = 'beanstalkd ' . version('beanstalkd');
     my $put = "put 0 0 600 $SIZE\r\n$BODY\r\n";
     my %load = (p => 'beanstalk', port => $port, cpu => "peer:$pid",
@@ -161,7 +172,7 @@ sub version {
 sub peer {
     my ($name, $common, %request) = @_;
 
-    my %broker = (name => $name);
+    my %broker = (name => $name, syncs_each_message => 1);
 
     $request{work} = $request{consume};
 
@@ -184,6 +195,12 @@ sub peer {
     return \%broker;
 }
 
+sub on_core {
+    my ($core) = @_;
+
+    return $is_pinned ? ('taskset', '-c', $core) : ();
+}
+
 # Pinned from the start, so that Go sizes its scheduler for one core.
 
 sub daemon {
@@ -192,7 +209,7 @@ sub daemon {
     my $log = temp_dir() . '/log';
 
     push @pids, spawn({ out => $log, env => { PATH => "$ENV{PATH}:/usr/sbin" } },
-                      'taskset', '-c', Bench::server_core(), @command);
+                      on_core(Bench::server_core()), @command);
 
     wait_for { IO::Socket::INET->new("127.0.0.1:$port") } 60
         or die "$command[0] did not start: ", slurp($log);

@@ -7,6 +7,8 @@ package Compare;
 use strict;
 use warnings;
 
+use List::Util 'min';
+
 use Bench;
 use Brokers;
 use Figures;
@@ -80,13 +82,13 @@ sub queen {
 sub label { ($_[0]{label} || \%LABEL)->{ $_[1] } }
 
 # Each broker in turn is filled and drained, after one warm-up round. Returns
-# { mode => [the runs of each broker] }.
+# { mode => [the runs of each broker] }. Those that share no syncs get fewer
+# messages, so that their rounds take about as long.
 
 sub alternate {
     my ($brokers, %options) = @_;
 
     my $batch = $options{batch} // 1;
-    my $requests = int(($options{messages} // $MESSAGES) / $batch);
     my %runs;
 
     local $Bench::pin_client = 1;
@@ -95,6 +97,10 @@ sub alternate {
         my @order = 0 .. $#$brokers;
 
         for my $index ($round % 2 ? @order : reverse @order) {
+            my $messages = min($options{messages} // $MESSAGES,
+                               $brokers->[$index]{syncs_each_message} ? $MESSAGES / 4 : ());
+            my $requests = int($messages / $batch);
+
             for my $mode (@{ $options{modes} || \@MODES }) {
                 my $run = $brokers->[$index]{$mode}->(
                     $batch, c => $options{connections} // connections,

@@ -23,12 +23,13 @@ my $SECRET = 'whsec_' . 'a' x 48;
 my $WEBHOOKS = 2000;            # per round of spool_cost()
 my @SETTINGS = qw/always everysec/;
 
-# The guide's queues and inbox. With the port of an application, it delivers the webhooks.
+# The guide's queues and inbox. With app_port, it delivers the webhooks. accept names a further risk.
 # /webhooks/unspooled is the inbox without the spool.
 
 sub start_guide {
-    my ($app_port) = @_;
+    my (%options) = @_;
 
+    my $app_port = $options{app_port};
     my $guide = block('docs/deploy.md', qr/^queues_secret_file /m);
     my $secret_file = temp_dir() . '/stripe.secret';
     my $http = join '', $guide =~ /^(queues_(?:spool|project_limit|signature|queue) .*\n)/mg;
@@ -39,7 +40,7 @@ sub start_guide {
     $http =~ s/ push=app// if !$app_port;
 
     return NgxQueues::Server->new(log_level => 'warn',
-        redis => { aof => 1, port_only => 1, config => ['--auto-aof-rewrite-percentage', 0] },
+        redis => { Bench::synced_redis(), port_only => 1 }, accept => join(' ', Bench::RISKS, $options{accept} // ()),
         http => $http =~ s{/var/lib/nginx}{%%DIR%%}r =~ s{secret_file=\K[^;]+}{$secret_file}r,
         server => join '', 'access_log off; keepalive_requests 1000000000; location = /metrics { queues_metrics; }',
                            $inbox, $inbox =~ s/stripe \{/unspooled { queues_spool off;/r,
@@ -78,10 +79,7 @@ sub compare {
 }
 
 sub lines {
-    my $server = start_guide();
-
-    die "Redis would sync to a tmpfs; set TMPDIR to a directory on a disk\n"
-        if qx{df --output=fstype ${\ $server->redis->dir}} =~ /tmpfs/;
+    my $server = start_guide(accept => 'appendfsync');
 
     return Bench::on($server, sub {
         summary_table('Accepted per second', ['', (map { "`appendfsync $_`" } @SETTINGS), 'Ratio'],
@@ -111,7 +109,7 @@ sub spool_cost {
         NgxQueues::Server->new(redis => 0, queues => 0, log_level => 'warn',
                                locations => 'access_log off; location / { return 200; }');
     };
-    my $server = start_guide($app->port);
+    my $server = start_guide(app_port => $app->port);
     my %runs;
 
     Bench::on($server, sub {

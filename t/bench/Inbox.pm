@@ -38,8 +38,7 @@ sub new {
     GitHub::examples();
 
     $self->{server} = NgxQueues::Server->new(log_level => 'warn',
-        redis => { aof => 1, config => ['--auto-aof-rewrite-percentage', 0,
-                                        '--maxmemory', $self->{maxmemory} // 0] },
+        redis => { Bench::synced_redis('--maxmemory', $self->{maxmemory} // 0) }, accept => Bench::RISKS,
         http => $self->directives, server => <<"END");
 access_log off;
 keepalive_requests 1000000000;

@@ -42,8 +42,7 @@ sub new {
 
     my ($client, $workers) = split /-/, $name;
     my %settings = (%DEFAULTS, %options, client => $client);
-    my $redis = NgxQueues::RedisServer->new(aof => 1,
-        config => ['--auto-aof-rewrite-percentage', 0]);
+    my $redis = NgxQueues::RedisServer->new(Bench::synced_redis());
     my $self = bless { name => $name, redis => $redis }, $class;
 
     local $ENV{QUEUES_PROJECT} = 'o/p';
@@ -109,7 +108,7 @@ sub start_nginx {
     my $address = '127.0.0.1:' . free_port();
     my $nginx = $self->{nginx} = NgxQueues::Server->new(
         redis => $self->{redis}, workers => $workers, log_level => 'warn',
-        http => 'queues_push off;',
+        accept => Bench::RISKS, http => 'queues_push off;',
         server => "listen $address reuseport; access_log off; client_body_buffer_size 512k;"
                   . 'location = /status { stub_status; }');
 

@@ -6,9 +6,8 @@ package Peers;
 
 use strict;
 use warnings;
-use version;
 
-use List::Util qw/min sum uniq/;
+use List::Util qw/first min sum uniq/;
 
 use Bench;
 use Brokers;
@@ -30,15 +29,10 @@ my (@table, @columns);
 my @own_costs;
 
 
-# The last is the one in the chart.
-
-sub nats_programs { return ('nats-server', $ENV{BENCH_NATS} // ()) }
-
 sub ours {
     my (%options) = @_;
 
-    my $instance = Brokers::build_of(
-        'MODULE', $options{sync} ? ('--appendfsync', 'always') : ());
+    my $instance = Compare::current();
 
     Bench::on($instance, sub { queues($options{spread}) }) if $options{spread};
 
@@ -49,15 +43,7 @@ sub ours {
 sub brokers {
     my (%options) = @_;
 
-    my $nats = (nats_programs())[-1];
-    my $can_sync = version->parse('v' . Brokers::version($nats)) >= v2.10;
-
-    note('NATS syncs every write only from 2.10 on; set BENCH_NATS.')
-        if $options{sync} && !$can_sync;
-
-    return (ours(%options),
-            $options{sync} && !$can_sync ? () : Brokers::nats($nats, %options),
-            Brokers::beanstalkd(%options));
+    return ours(%options), Brokers::has_nats() ? Brokers::nats(%options) : (), Brokers::beanstalkd(%options);
 }
 
 sub publish {
@@ -71,14 +57,12 @@ sub publish {
     return;
 }
 
-# Returns the median CPU per message as { mode => { broker => µs } }. Brokers in
-# the option "uncharted" stay out of the chart.
+# Returns the median CPU per message as { mode => { broker => µs } }.
 
 sub compare {
     my ($brokers, %options) = @_;
 
-    my @all = (@$brokers, @{ $options{uncharted} // [] });
-    my $runs = Compare::alternate(\@all, %options);
+    my $runs = Compare::alternate($brokers, %options);
     my %costs;
 
     Brokers::stop();
@@ -88,8 +72,8 @@ sub compare {
                        . ($options{suffix} // '');
         my @texts;
 
-        for my $index (0 .. $#all) {
-            my ($name, $own) = ($all[$index]{name}, $runs->{$mode}[$index]);
+        for my $index (0 .. $#$brokers) {
+            my ($name, $own) = ($brokers->[$index]{name}, $runs->{$mode}[$index]);
             my $cost = sprintf '%.1f',
                 $index ? median(map { Compare::cost($_) } @$own)
                        : sum(cpu(1, '', @$own));
@@ -100,52 +84,44 @@ sub compare {
 
             row("$workload, $name", numbers(1, '', @$own), internal => 1,
                 $index ? (cpu => undef) : (), values => [micro($cost)]);
-            Chart::bar($workload, $name, $cost)
-                if !$options{suffix} && $index < @$brokers;
+            Chart::bar($workload, $name, $cost) if !$options{suffix};
         }
 
-        publish($workload, \@all, @texts);
+        publish($workload, $brokers, @texts);
         push @own_costs, [$workload, map { sprintf '%.2f', $_ } cpu(1, '', @{ $runs->{$mode}[0] })];
     }
 
     return \%costs;
 }
 
-# The targets are set against Debian's builds, used with two round trips.
+# The targets are set against peers that are used with two round trips.
 
 sub with_targets {
     my ($targets, %options) = @_;
 
-    my $nats = 'NATS ' . Brokers::version('nats-server');
-    my %peer = (nats => $nats,
-                beanstalkd => 'beanstalkd ' . Brokers::version('beanstalkd'));
     my @brokers = brokers();
-    my $costs = compare(
-        \@brokers, %options, rounds => 2 * rounds,
-        modes => [qw/produce consume produce work/],
-        uncharted => [$brokers[1]{name} eq $nats
-                      ? () : Brokers::nats('nats-server')]);
+    my $costs = compare(\@brokers, %options, modes => [qw/produce consume produce work/]);
 
     for my $target (@$targets) {
         my ($mode, $name, $limit) = @$target;
+        my $peer = first { /^$name / } map { $_->{name} } @brokers or next;
         my $base = $costs->{ $mode eq 'work' ? 'consume' : $mode };
 
         row('Target: ' . sprintf($LABEL{$mode}, $options{batch} // 1), internal => 1,
-            values => [share($costs->{$mode}{$OURS} / $base->{ $peer{$name} },
-                             $peer{$name}, $limit)]);
+            values => [share($costs->{$mode}{$OURS} / $base->{$peer}, $peer, $limit)]);
     }
 
     return;
 }
 
 sub unbatched {
-    return with_targets([[produce => nats => 1.2], [work => nats => 0.5],
+    return with_targets([[produce => NATS => 1.2], [work => NATS => 0.5],
                          [work => beanstalkd => 1.1]]);
 }
 
 sub batched {
-    return with_targets([[work => nats => 0.6]], batch => 10,
-                        messages => 2 * $Compare::MESSAGES);
+    return with_targets([[work => NATS => 0.6]], batch => 10,
+                        messages => 4 * $Compare::MESSAGES);
 }
 
 sub many_queues {
@@ -155,23 +131,16 @@ sub many_queues {
                    messages => 2 * $queues, warm_up => $queues);
 }
 
-sub synced {
-    return compare([brokers(sync => 1)], suffix => ', fsync always',
-                   modes => [qw/produce work/],
-                   messages => $Compare::MESSAGES / 10);
-}
-
 # All brokers get the same load: half of what the slowest one can do.
 
 sub latency {
     my @brokers = brokers();
-    my %options = (messages => $Compare::MESSAGES / 2);
-    my $full = Compare::alternate(\@brokers, %options, rounds => 2 * rounds);
+    my $full = Compare::alternate(\@brokers);
     my %rates = map {
         $_ => 0 + sprintf '%.1e', min(map { Compare::median_of('rate', $_) } @{ $full->{$_} }) / 2
     } keys %$full;
-    my $runs = Compare::alternate(\@brokers, %options, rates => \%rates,
-                                  warm_up => 100);
+    my $runs = Compare::alternate(\@brokers, rates => \%rates, warm_up => 100,
+                                  messages => $Compare::MESSAGES / 8);
 
     Brokers::stop();
     publish_latency($_, "at $rates{$_}/s", \@brokers, $runs)
@@ -184,8 +153,8 @@ sub latency {
 
 sub lone_latency {
     my @brokers = brokers();
-    my $runs = Compare::alternate(\@brokers, connections => 1, rounds => 3 * rounds,
-                                  messages => $Compare::MESSAGES / 10);
+    my $runs = Compare::alternate(\@brokers, connections => 1,
+                                  messages => $Compare::MESSAGES / 8);
 
     Brokers::stop();
     publish_latency($_, 'one connection', \@brokers, $runs)
@@ -208,6 +177,7 @@ sub summary {
         [$_->{workload}, map { $_ // '' } @{ $_->{columns} }{@columns}]
     } @table;
 
+    note('NATS was skipped: `BENCH_NATS` is not the path of `nats-server`.') if @rows && !Brokers::has_nats();
     summary_table('Server CPU per message in µs (messages per second)', ['Workload', @columns], @rows);
 
     return summary_table("The CPU time of $OURS, by server", ['Workload', 'nginx µs', 'Redis µs'], @own_costs);

@@ -22,9 +22,9 @@ sub shares {
 
     # Cluster nodes are reached over TCP, so the single server is too.
 
-    my $cluster = NgxQueues::RedisCluster->new(aof => 1);
+    my $cluster = NgxQueues::RedisCluster->new(Bench::synced_redis());
     my ($single, $sharded) = map { instance($_, @projects) }
-        NgxQueues::RedisServer->new(aof => 1, port_only => 1), $cluster;
+        NgxQueues::RedisServer->new(Bench::synced_redis(), port_only => 1), $cluster;
     my (@single, @sharded, %placed);
 
     for (1 .. rounds) {
@@ -50,7 +50,7 @@ sub shares {
 sub instance {
     my ($redis, @projects) = @_;
 
-    my $server = NgxQueues::Server->new(redis => $redis, log_level => 'warn',
+    my $server = NgxQueues::Server->new(redis => $redis, accept => Bench::RISKS, log_level => 'warn',
         server => 'access_log off; keepalive_requests 1000000000;');
 
     NgxQueues::Queue->new($server, project => $_, name => 'jobs') for @projects;

@@ -27,7 +27,7 @@ sub with_server {
     my ($code) = @_;
 
     my $server = NgxQueues::Spool->new(workers => 1, log_level => 'warn',
-        redis => { aof => 1, config => ['--auto-aof-rewrite-percentage', 0] },
+        redis => { Bench::synced_redis() }, accept => Bench::RISKS,
         parameters => 'max_size=100g', timeout => '5s',
         http => 'queues_push off; keepalive_requests 1000000000;', server => <<'END');
 access_log off;

@@ -24,7 +24,7 @@ type ledger struct {
 	fields          []byte
 	documents       [][]byte
 	sentAt, latency []atomic.Int64
-	sendTime        []atomic.Int64 // only over HTTP
+	sendTime        []atomic.Int64
 	next, received  atomic.Int64
 	allReceived     chan struct{}
 }
@@ -93,11 +93,11 @@ func (l *ledger) receive(body []byte) {
 	}
 }
 
-func medianMilliseconds(times []atomic.Int64) float64 {
+func percentileMilliseconds(percent int, times []atomic.Int64) float64 {
 	var sorted []int64
 	for i := range times {
 		sorted = append(sorted, times[i].Load())
 	}
 	slices.Sort(sorted)
-	return time.Duration(sorted[len(sorted)/2]).Seconds() * 1000
+	return time.Duration(sorted[len(sorted)*percent/100]).Seconds() * 1000
 }

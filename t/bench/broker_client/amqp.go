@@ -7,8 +7,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-const prefetch = 300
-
 type amqpBroker struct {
 	connections []*amqp.Connection
 	management  *amqp.Channel
@@ -33,10 +31,11 @@ func (b *amqpBroker) newSender(messages *ledger) func() {
 	check(channel.Confirm(false))
 	confirmations := channel.NotifyPublish(make(chan amqp.Confirmation, *window))
 
-	unconfirmed := 0
+	var unconfirmed []int
 	awaitAllBut := func(count int) {
-		for ; unconfirmed > count; unconfirmed-- {
+		for ; len(unconfirmed) > count; unconfirmed = unconfirmed[1:] {
 			require((<-confirmations).Ack, "a message was not confirmed")
+			messages.confirm(unconfirmed[0], 1)
 		}
 	}
 
@@ -44,7 +43,7 @@ func (b *amqpBroker) newSender(messages *ledger) func() {
 		for id, ok := messages.take(1); ok; id, ok = messages.take(1) {
 			check(channel.Publish("", queueName(id), false, false,
 				amqp.Publishing{DeliveryMode: amqp.Persistent, Body: messages.body(id)}))
-			unconfirmed++
+			unconfirmed = append(unconfirmed, id)
 			awaitAllBut(*window - 1)
 		}
 		awaitAllBut(0)

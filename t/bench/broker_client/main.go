@@ -1,4 +1,4 @@
-// Command rabbitmq is the client of RabbitMq.pm, for both RabbitMQ and ngx_queues.
+// Command broker_client is the load generator of BrokerClient.pm, for ngx_queues, RabbitMQ and NATS.
 //
 // Before and after a run, it prints a line of JSON and waits for a byte, so that its
 // parent can read the CPU time. It fails unless each message arrives once and intact.
@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	address   = flag.String("url", "", "RabbitMQ's amqp:// URL, or the http:// URL of a project's queues")
+	address   = flag.String("url", "", "an amqp:// or nats:// URL, or the http:// URL of a project's queues")
 	apiKey    = flag.String("key", "", "API key, for HTTP")
 	prefix    = flag.String("name", "q", "start of the queue names")
 	create    = flag.Bool("create", false, "only create the queues")
@@ -32,6 +32,9 @@ var (
 	separate  = flag.Bool("separate-acks", false, "HTTP acks have their own request")
 )
 
+// Unacknowledged messages per consumer, over AMQP and NATS
+const prefetch = 300
+
 type broker interface {
 	createQueue(name string)
 	// newSender returns a function that sends until all messages are confirmed.
@@ -46,10 +49,7 @@ func main() {
 	flag.Parse()
 	time.AfterFunc(10*time.Minute, func() { log.Fatal("timed out") })
 
-	var server broker = newHTTPBroker()
-	if strings.HasPrefix(*address, "amqp:") {
-		server = &amqpBroker{}
-	}
+	server := newBroker()
 
 	if *create {
 		for i := range *queues {
@@ -67,6 +67,17 @@ func main() {
 	for deadline := time.Now().Add(time.Minute); server.stored() != expected; {
 		require(time.Now().Before(deadline), "the queues have a wrong number of messages")
 		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+func newBroker() broker {
+	switch scheme, _, _ := strings.Cut(*address, ":"); scheme {
+	case "amqp":
+		return &amqpBroker{}
+	case "nats":
+		return newNATSBroker()
+	default:
+		return newHTTPBroker()
 	}
 }
 
@@ -97,9 +108,10 @@ func measure(server broker) {
 	awaitAcks()
 
 	report(map[string]float64{
-		"rate": float64(*total) / time.Since(messages.start).Seconds(),
-		"p50":  medianMilliseconds(messages.latency),
-		"send": medianMilliseconds(messages.sendTime),
+		"rate":         float64(*total) / time.Since(messages.start).Seconds(),
+		"p50":          percentileMilliseconds(50, messages.latency),
+		"send":         percentileMilliseconds(50, messages.sendTime),
+		"fastest_send": percentileMilliseconds(0, messages.sendTime),
 	})
 }
 

@@ -1,5 +1,0 @@
-module rabbitmq
-
-go 1.27
-
-require github.com/rabbitmq/amqp091-go v1.17.0
