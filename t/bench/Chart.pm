@@ -23,7 +23,7 @@ sub svg {
 
     my $scale = $LONGEST_BAR / max(map { $_->[2] } @bars);
     my ($y, $previous) = (30, '');
-    my $body = text(16, $y, 'Server CPU per 200-byte message, in µs '
+    my $body = text(16, $y, 'Server CPU per 200-byte message, synced to disk, in µs '
                     . '(lower is better)', 'font-size="16" font-weight="bold"');
 
     for my $bar (@bars) {

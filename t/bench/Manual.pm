@@ -31,7 +31,7 @@ sub write_results {
 # Benchmark results
 
 Measured on $date_and_machine. [Benchmarks](benchmarks.md) has the summary and the method.
-Unless a figure names another setting, Redis syncs every second, which needs [`queues_redis_accept appendfsync`](../directives.md#queues_redis_accept).
+Unless a figure names another setting, Redis has `appendfsync always`, and the other brokers also sync before they confirm a send.
 
 The number after an operation is its batch size. "Rate/s" counts messages, and higher is better. The µs are CPU time per message, and lower is better.
 For `proxy_pass`, gates and webhook deliveries, both count requests instead.
