@@ -138,9 +138,15 @@ sub report {
         map { tables($_, $_->{rows}) } @sections;
 }
 
+# The results as the manual has them. The paragraphs follow each heading.
+
 sub published_tables {
+    my (@paragraphs) = @_;
+
     return join "\n", map {
-        tables($_, [grep { !$_->{internal} } @{ $_->{rows} }], 'Client CPU', 'Target')
+        my ($heading, @tables) = tables($_, [grep { !$_->{internal} } @{ $_->{rows} }], 'Client CPU', 'Target');
+
+        @tables ? ($heading, (map { "$_\n" } @paragraphs), @tables) : ();
     } @sections;
 }
 
