@@ -77,18 +77,14 @@ sub ngx_queues {
         server => 'access_log off; keepalive_requests 1000000000;', locations => Bench::locations());
 
     return { %{ BrokerClient::ngx_queues($name, $instance) }, stop => sub {
-        warn $instance->error_log if length $instance->error_log;
+        my $log = $instance->error_log;
+
+        warn $log if length $log;
+        note("**Invalid figures: $name confirmed sends without waiting for every replica.**")
+            if $log =~ /sends no longer wait/;
         $instance->terminate;
         $_->kill for @processes;
     } };
-}
-
-sub both_builds {
-    my ($start_redis) = @_;
-
-    my $baseline = $ENV{BENCH_BASELINE_MODULE} ? 'BENCH_BASELINE_MODULE' : 'RELEASE_MODULE';
-
-    return ngx_queues($start_redis, MODULE => 'ngx_queues'), ngx_queues($start_redis, $baseline => 'the baseline');
 }
 
 sub rabbitmq {
@@ -176,31 +172,41 @@ sub tables {
 # Nothing is pinned: on one core, a replica would wait for its primary's CPU.
 
 sub compare {
-    my ($setup, $start_servers, @workloads) = @_;
+    my ($setup, $start_redis, $start_peers, @workloads) = @_;
 
     local $Brokers::is_pinned = 0;
 
     set_sync_time(0);
 
-    my @servers;
-    my $passed = eval { tables($setup, \@workloads, @servers = $start_servers->()); 1 };
+    my $baseline = $ENV{BENCH_BASELINE_MODULE} ? 'BENCH_BASELINE_MODULE' : 'RELEASE_MODULE';
+    my @own;
+
+    # The peers start first, because the load of their start can make nginx give up on a replica.
+
+    my $passed = eval {
+        my @peers = $start_peers->();
+
+        push @own, ngx_queues($start_redis, @$_) for [MODULE => 'ngx_queues'], [$baseline => 'the baseline'];
+        tables($setup, \@workloads, @own, @peers);
+        1;
+    };
     my $error = $@;
 
     set_sync_time(0);
-    $_->{stop}->() for grep { $_->{stop} } @servers;
+    $_->{stop}->() for @own;
     Brokers::stop();
 
     return $passed || die $error;
 }
 
 sub one_server {
-    return compare('one server', sub { both_builds(\&one_redis), rabbitmq(1), nats() }, workloads());
+    return compare('one server', \&one_redis, sub { rabbitmq(1), nats() }, workloads());
 }
 
 sub replicated {
     my @slower = map { +{ %{ saturated($_, '200 bytes, 40 ms per sync') }, sync => 40, seconds => 3 } } 16, 256;
 
-    return compare('three servers', sub { both_builds(\&three_redis), rabbitmq(3) }, workloads(), @slower);
+    return compare('three servers', \&three_redis, sub { rabbitmq(3) }, workloads(), @slower);
 }
 
 1;
