@@ -85,32 +85,36 @@ sub ngx_queues {
 
 sub has_nats { return -f ($ENV{BENCH_NATS} // '') }
 
-# Returns its name, port and process id.
+# Returns its name, port and process id. Options: dir (its data), sync (its
+# sync_interval) and launcher (what precedes its command).
 
 sub start_nats {
-    my (@launcher) = @_;
-
-    my ($port, $dir) = (free_port(), temp_dir());
-
-    spurt("$dir/conf", qq(jetstream { store_dir: "$dir", sync_interval: always }\n));
-
-    return 'NATS ' . version($ENV{BENCH_NATS}), $port,
-           daemon($port, @launcher, $ENV{BENCH_NATS}, '-a', '127.0.0.1', '-p', $port, '-c', "$dir/conf");
-}
-
-# The peers sync before each confirmation. They take the option spread (the
-# number of queues).
-
-sub nats {
     my (%options) = @_;
 
-    my ($name, $port, $pid) = start_nats();
-    my $publish = sub {
-        "PUB $_[0] inbox.\@\@\@\@ " . length($_[1]) . "\r\n$_[1]\r\n";
-    };
-    my $queue = $options{spread} ? 'q%%%%' : 'q';
-    my %load = (p => 'nats', port => $port, cpu => "peer:$pid",
-                g => $options{spread} // 1);
+    my ($port, $dir) = (free_port(), $options{dir} // temp_dir());
+    my $sync = $options{sync} // 'always';
+
+    spurt("$dir/conf", qq(jetstream { store_dir: "$dir", sync_interval: "$sync" }\n));
+
+    return 'NATS ' . version($ENV{BENCH_NATS}), $port,
+           daemon($port, @{ $options{launcher} // [] }, $ENV{BENCH_NATS},
+                  '-a', '127.0.0.1', '-p', $port, '-c', "$dir/conf");
+}
+
+sub nats_publish {
+    my ($subject, $body) = @_;
+
+    return "PUB $subject inbox.\@\@\@\@ " . length($body) . "\r\n$body\r\n";
+}
+
+# Returns a data directory with the streams and their consumers. This server
+# does not sync each write, which would double the time to create them.
+
+sub nats_streams {
+    my ($queue, $count) = @_;
+
+    my $dir = temp_dir();
+    my (undef, $port) = start_nats(dir => $dir, sync => '2m');
 
     # "k" is the number of places in the request that name the queue
 
@@ -124,16 +128,28 @@ sub nats {
     {
         my ($subject, $places, $body) = @$call;
 
-        load('produce', %load, c => 8, n => $load{g}, k => $places,
-             r => Bench::file($publish->("\$JS.API.$subject",
-                                         encode_json($body))));
+        load('produce', p => 'nats', port => $port, c => 8, g => $count, n => $count, k => $places,
+             r => Bench::file(nats_publish("\$JS.API.$subject", encode_json($body))));
     }
 
-    return peer($name, \%load,
-        produce => sub { $publish->($queue, $BODY) x $_[0] },
-        consume => sub {
-            $publish->("\$JS.API.CONSUMER.MSG.NEXT.$queue.c", $_[0]);
-        });
+    NgxQueues::Process::stop(pop @pids, 'TERM', 120);
+
+    return $dir;
+}
+
+# The peers sync before each confirmation. They take the option spread (the
+# number of queues).
+
+sub nats {
+    my (%options) = @_;
+
+    my $queue = $options{spread} ? 'q%%%%' : 'q';
+    my $count = $options{spread} // 1;
+    my ($name, $port, $pid) = start_nats(dir => nats_streams($queue, $count));
+
+    return peer($name, { p => 'nats', port => $port, cpu => "peer:$pid", g => $count },
+        produce => sub { nats_publish($queue, $BODY) x $_[0] },
+        consume => sub { nats_publish("\$JS.API.CONSUMER.MSG.NEXT.$queue.c", $_[0]) });
 }
 
 sub beanstalkd {

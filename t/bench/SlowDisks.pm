@@ -96,7 +96,7 @@ sub rabbitmq {
 sub nats {
     return if !Brokers::has_nats();
 
-    my ($name, $port, $pid) = Brokers::start_nats(launcher());
+    my ($name, $port, $pid) = Brokers::start_nats(launcher => [launcher()]);
 
     return { name => $name, protocol => 'nats', pids => [$pid], options => [-url => "nats://127.0.0.1:$port"] };
 }
