@@ -139,7 +139,7 @@ sub verify {
 
     while (my @messages = $queue->receive(maxMessages => 10)) {
         for my $message (@messages) {
-            my ($group, $serial) = $message->{body} =~ /^(\d+) (\d+) $PADDING\z/
+            my ($group, $serial) = $message->{body} =~ /^(\d+) (\d+) \Q$PADDING\E\z/
                 or die "a webhook is damaged\n";
 
             die "webhook $serial arrived twice\n" if $seen{$serial}++;
