@@ -77,7 +77,7 @@ ngx_queues_push_line_run(void)
 static void
 ngx_queues_push_line_handler(ngx_event_t *ev)
 {
-    ngx_uint_t              left[NGX_QUEUES_PUSH_NLINES];
+    ngx_uint_t              claims, left[NGX_QUEUES_PUSH_NLINES];
     ngx_queues_push_job_t  *job;
 
     if (ngx_queues_push_engine.draining) {
@@ -108,8 +108,20 @@ ngx_queues_push_line_handler(ngx_event_t *ev)
         }
 
         left[job->place]--;
+        claims = job->claims;
 
         ngx_queues_push_line_serve(job);
+
+        /*
+         * Each full claim allows one more at once.  A burst's claims double with
+         * each round trip, and at most about half of them find nothing.
+         */
+
+        if (job->waiting && job->claims > claims
+            && job->claims <= job->full_claims)
+        {
+            left[job->place]++;
+        }
     }
 
     ngx_queues_push_lines.serving = 0;
