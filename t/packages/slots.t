@@ -60,6 +60,20 @@ scenario $server, 'one slot and a backlog', sub {
            'take one request per job');
 };
 
+scenario $server, 'many slots and a backlog', sub {
+    my ($app) = @_;
+    my ($relay, @relayed) = $app->relay;
+
+    $app->queue(@relayed)->call(sendMany => 'q', [({ name => 'job' }) x 30]);
+    $app->work({}, concurrency => 15);
+    $relay->pass($relay->take);
+
+    my @open = map { $relay->take } 1, 2;
+
+    unlike($app->logged, qr/retrying/, 'keep two receives open, of which neither has timed out');
+    cmp_ok($open[0]{json}{maxMessages} + $open[1]{json}{maxMessages}, '<=', 15, 'which share the free slots');
+};
+
 scenario $server, 'a list of queues', sub {
     my ($app) = @_;
 
