@@ -1,7 +1,6 @@
 #!/usr/bin/perl
 
-# How many round trips to Redis a burst needs to reach the concurrency limit, and how
-# many claims find nothing. A slow disk separates the round trips.
+# The round trips to Redis that start and settle a burst's deliveries. A slow disk separates them.
 
 use strict;
 use warnings;
@@ -13,7 +12,7 @@ use NgxQueues::Push;
 use NgxQueues::RedisServer;
 use NgxQueues::SlowSync;
 
-my ($SYNC_MS, $CONCURRENCY) = (40, 63);
+my ($SYNC_MS, $LONG_SYNC_MS, $CONCURRENCY) = (40, 500, 63);
 
 my $disks = NgxQueues::SlowSync->new;
 my $redis = $disks->run(sub { NgxQueues::RedisServer->new(aof => 1, config => [qw/--appendfsync always/]) });
@@ -21,9 +20,9 @@ my $push = NgxQueues::Push->new(redis => $redis, endpoint => { plain => 1 },
                                 push => 'queues_push_allow_localhost on; queues_redis_timeout 60s;');
 my $monitor = NgxQueues::Calls->new($redis);
 
-# Returns the claims until all messages of a burst are with the endpoint.
+# Returns once the endpoint holds all messages of a burst.
 
-sub claims_of_burst {
+sub start_burst {
     my ($messages) = @_;
 
     my $subscription = $push->subscribe(url => 'http://localhost:' . $push->endpoint->port . "/$messages", path => "/$messages",
@@ -41,20 +40,34 @@ sub claims_of_burst {
     $subscription->queue->post('/messages?maxMessages=100', { messages => [({ body => 'next' }) x $messages] });
     $subscription->wait(1 + $messages);
 
-    my @claims = $monitor->seen('push_claim');
+    return $subscription;
+}
 
-    $disks->every(0);
+sub end_burst {
+    my ($subscription, $sync_ms) = @_;
+
+    $disks->every($sync_ms);
     $push->endpoint->release('burst');
     $subscription->done(60) or die "the burst was not delivered\n";
 
-    return @claims;
+    return $disks->every(0);
 }
 
-my @claims = claims_of_burst($CONCURRENCY);
+my $burst = start_burst($CONCURRENCY);
+my @claims = $monitor->seen('push_claim');
 my $round_trips = 1 + grep { $claims[$_]{at} - $claims[$_ - 1]{at} >= $SYNC_MS / 1000 } 1 .. $#claims;
 
 cmp_ok($round_trips, '<=', 15, "$CONCURRENCY deliveries start within a few round trips");
-cmp_ok(scalar claims_of_burst(4), '<=', 10, 'a small burst makes few empty claims');
+end_burst($burst, $LONG_SYNC_MS);
+
+my @settled = map { $_->{at} } $monitor->seen('push_done');
+
+ok(scalar(grep { $settled[$_] - $settled[$_ - 2] < $LONG_SYNC_MS / 1000 } 2 .. $#settled),
+   'more than two calls settle them in one round trip');
+
+$burst = start_burst(4);
+cmp_ok(scalar $monitor->seen('push_claim'), '<=', 10, 'a small burst makes few empty claims');
+end_burst($burst, 0);
 
 $push->finish;
 

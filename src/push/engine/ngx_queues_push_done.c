@@ -3,13 +3,14 @@
  * Deliveries of a job all messages of which were handled are settled together:
  * while one call is under way, others wait for it.  So a job that has much to
  * do makes few calls, each of which has a few deliveries and claims as many;
- * and one that has little to do waits for none.
+ * and one that has little to do waits for none.  A full call never waits: it
+ * cannot grow, and on a slow disk the wait would limit the job's rate.
  */
 
 #include "ngx_queues_push_engine.h"
 
 
-#define NGX_QUEUES_PUSH_SETTLES  2      /* at once, of a job */
+#define NGX_QUEUES_PUSH_SETTLES  2      /* at once, of a job, unless full */
 
 
 typedef struct {
@@ -111,8 +112,9 @@ ngx_queues_push_done_flush(ngx_queues_push_job_t *job)
 static void
 ngx_queues_push_done_run(ngx_queues_push_job_t *job)
 {
-    while (job->settles < NGX_QUEUES_PUSH_SETTLES
-           && job->nhandled > (job->settles ? job->window / 4 : 0))
+    while (job->nhandled >= NGX_QUEUES_STORE_DONE_MAX
+           || (job->settles < NGX_QUEUES_PUSH_SETTLES
+               && job->nhandled > (job->settles ? job->window / 4 : 0)))
     {
         ngx_queues_push_done_start(job);
     }
