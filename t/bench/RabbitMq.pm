@@ -89,10 +89,14 @@ sub rabbitmq {
             "RABBITMQ_MNESIA_BASE=$dir/data", "RABBITMQ_LOG_BASE=$home", @launcher, $ENV{BENCH_RABBITMQ});
     }
 
-    my $log = slurp("$home/bench1\@localhost.log");
-    my ($version) = $log =~ /Starting (RabbitMQ \S+)/;
+    my $log = "$home/bench1\@localhost.log";
 
-    die "RabbitMQ formed no cluster:\n$log" if grep { $log !~ /rabbit on node '?bench$_\@localhost'? up/ } 2 .. $nodes;
+    for my $node (2 .. $nodes) {
+        wait_for { slurp($log) =~ /rabbit on node '?bench$node\@localhost'? up/ } 30
+            or die "RabbitMQ formed no cluster:\n", slurp($log);
+    }
+
+    my ($version) = slurp($log) =~ /Starting (RabbitMQ \S+)/;
 
     return { name => $version // 'RabbitMQ', protocol => 'amqp', pids => \@pids,
              options => [-url => "amqp://guest:guest\@127.0.0.1:$ports[0]"] };

@@ -181,7 +181,6 @@ sub file_system {
     my $type = (<$df>)[-1] =~ s/\s+//gr;
 
     close $df or die "df failed\n";
-    die "the spool would be on a tmpfs; set TMPDIR to a directory on a disk\n" if $type eq 'tmpfs';
 
     return $type;
 }

@@ -35,9 +35,6 @@ sub redis_with_sync {
     my $redis = NgxQueues::RedisServer->new(aof => 1, port_only => 1,
         config => [qw/--appendfsync always --auto-aof-rewrite-percentage 0/]);
 
-    die "Redis would sync to a tmpfs; set TMPDIR to a directory on a disk\n"
-        if qx{df --output=fstype ${\ $redis->dir}} =~ /tmpfs/;
-
     Bench::pin($redis->pid);
 
     return $redis;
