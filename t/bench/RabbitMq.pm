@@ -10,6 +10,7 @@ use Cwd 'abs_path';
 use File::Basename 'dirname';
 
 use NgxQueues::Process qw/free_port slurp spurt temp_dir/;
+use NgxQueues::Wait;
 
 use Bench;
 use BrokerClient qw/alternate create_queues ratio_of run_client selected webhooks/;

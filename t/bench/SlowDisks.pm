@@ -14,6 +14,7 @@ use NgxQueues::RedisSentinel;
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 use NgxQueues::SlowSync;
+use NgxQueues::Tls;
 
 use Bench;
 use BrokerClient qw/alternate create_queues ratio_of run_client selected webhooks/;
@@ -45,7 +46,9 @@ sub launcher {
 }
 
 sub one_redis {
-    my $redis = NgxQueues::RedisServer->new(@REDIS);
+    my (@options) = @_;
+
+    my $redis = NgxQueues::RedisServer->new(@REDIS, @options);
 
     return $redis, $redis;
 }
@@ -162,7 +165,7 @@ sub tables {
 
     my @names = map { $_->{name} } @servers;
     my @header = ('Workload', @names, map { "÷ $_" } @names[1 .. $#names]);
-    my $conditions = "on $setup with $SYNC_MS ms per sync";
+    my $conditions = "on $setup with $workloads->[0]{sync} ms per sync";
 
     summary_table("Messages per second from send to ack, $conditions", [@header, 'Median send ÷ sync'], @rates);
 
@@ -199,14 +202,33 @@ sub compare {
     return $passed || die $error;
 }
 
+# With a longer sync, many senders are no longer limited by the CPU.
+
+sub slower {
+    my ($senders, $bodies, @options) = @_;
+
+    return { %{ saturated($senders, "$bodies, 40 ms per sync", @options) }, sync => 40, seconds => 3 };
+}
+
 sub one_server {
     return compare('one server', \&one_redis, sub { rabbitmq(1), nats() }, workloads());
 }
 
-sub replicated {
-    my @slower = map { +{ %{ saturated($_, '200 bytes, 40 ms per sync') }, sync => 40, seconds => 3 } } 16, 256;
+# NATS would need minutes per round.
 
-    return compare('three servers', \&three_redis, sub { rabbitmq(3) }, workloads(), @slower);
+sub slower_disk {
+    return compare('one server', \&one_redis, sub { rabbitmq(1) }, slower(256, '10 KB', -size => 10_000));
+}
+
+sub with_tls {
+    my $files = NgxQueues::Tls->new->files('localhost', '127.0.0.1');
+
+    return compare('one server with TLS to Redis', sub { one_redis(tls => $files) }, sub { rabbitmq(1) },
+                   (map { saturated($_, '200 bytes') } 16, 256), saturated(256, '10 KB', -size => 10_000));
+}
+
+sub replicated {
+    return compare('three servers', \&three_redis, sub { rabbitmq(3) }, workloads(), map { slower($_, '200 bytes') } 16, 256);
 }
 
 1;
