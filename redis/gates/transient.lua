@@ -5,11 +5,14 @@
 --
 -- A snapshot still captures tickets, and nothing updates that copy.  So the gate
 -- records the Redis process that has the current ones, and any other ignores them.
+--
+-- A cluster syncs everything.  A slot migration moves only the keys that the primary
+-- has.  The old shard would keep such a copy, and reopen the slot at its next start.
 
 local Transient = ...
 local call, try = redis.call, redis.pcall
 
-local run_id                -- false without INFO; a restart loads the library again
+local run_id                -- or false; a restart loads the library again
 
 
 -- Unlike a denied call, the check leaves no entry in the ACL log.
@@ -18,7 +21,8 @@ local function own_run_id()
         local is_known, is_allowed = pcall(redis.acl_check_cmd, 'INFO')
         local info = is_known and is_allowed and try('INFO', 'server')
 
-        run_id = type(info) == 'string' and string.match(info, '\nrun_id:(%w+)') or false
+        run_id = type(info) == 'string' and not string.find(info, '_mode:cluster')
+                 and string.match(info, '\nrun_id:(%w+)') or false
     end
 
     return run_id
@@ -31,8 +35,8 @@ function Transient.is_stale(gate)
 end
 
 
--- Applies to the rest of the call.  A server without INFO or set_repl() syncs and
--- replicates everything.
+-- Applies to the rest of the call.  A server without INFO or set_repl() also syncs
+-- and replicates everything.
 function Transient.begin(gate)
     if not own_run_id() then
         return

@@ -125,6 +125,26 @@ sub survives {
     is_deeply([ $redis->check ], [], 'the keys are consistent');
 }
 
+subtest 'Cluster: finished tickets do not return to the old shard' => sub {
+    my $redis = NgxQueues::RedisCluster->new(shards => 2, aof => 1, config => [qw/--appendfsync always/]);
+    my $site = NgxQueues::Gates->new(redis => $redis, gate => 'max_concurrency=1');
+    my $source = $redis->owner($ROOT);
+    my @pending = $site->start('/running');
+    my $running = $site->app->take;
+
+    push @pending, $site->start('/waiting');
+    $site->await_counts(1, 1);
+    $source->rewrite_aof;
+    $site->app->respond($running);
+    $site->app->serve;
+    is(statuses(@pending), '200 200', 'both requests pass');
+    $site->await_counts(0, 0);
+    $redis->move($ROOT, grep { $_ != $source } $redis->primaries);
+    $site->finish;
+    $source->restart;
+    is_deeply($source->command('KEYS', "$ROOT*"), [], 'its AOF has none of the keys');
+};
+
 {
     my $redis = NgxQueues::RedisServer->new(aof => 1, config => [qw/--appendfsync always/]);
     my $site = site($redis);
