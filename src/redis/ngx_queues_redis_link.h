@@ -187,6 +187,7 @@ struct ngx_queues_redis_link_s {
     ngx_uint_t                        log_level;
 
     unsigned                          optional:1;
+    unsigned                          distant:1;    /* only known with TLS */
     unsigned                          pinged:1;     /* and nothing came yet */
     unsigned                          failed:1;     /* since last READY */
     unsigned                          made:1;       /* was READY before */

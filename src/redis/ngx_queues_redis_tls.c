@@ -2,6 +2,11 @@
 #include "ngx_queues_redis_link.h"
 
 
+/* the network's round trip from which no call waits for another's reply */
+#define NGX_QUEUES_REDIS_DISTANT  2000      /* us */
+
+
+static ngx_uint_t ngx_queues_redis_tls_is_distant(ngx_connection_t *c);
 static ngx_str_t ngx_queues_redis_tls_name(ngx_queues_conf_redis_t *conf,
     ngx_queues_conf_node_t *node);
 static ngx_int_t ngx_queues_redis_tls_server_name(ngx_connection_t *c,
@@ -22,6 +27,8 @@ ngx_queues_redis_tls_start(ngx_queues_redis_link_t *l)
 
     c = l->connection;
 
+    l->distant = ngx_queues_redis_tls_is_distant(c);
+
     if (ngx_ssl_create_connection(l->conf->ssl, c,
                                   NGX_SSL_BUFFER|NGX_SSL_CLIENT)
         != NGX_OK
@@ -41,6 +48,21 @@ ngx_queues_redis_tls_start(ngx_queues_redis_link_t *l)
     }
 
     ngx_queues_redis_tls_handler(c);
+}
+
+
+/* The kernel has timed the TCP handshake, which a busy Redis does not delay. */
+
+static ngx_uint_t
+ngx_queues_redis_tls_is_distant(ngx_connection_t *c)
+{
+    socklen_t        len;
+    struct tcp_info  info;
+
+    len = sizeof(struct tcp_info);
+
+    return getsockopt(c->fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0
+           && info.tcpi_rtt >= NGX_QUEUES_REDIS_DISTANT;
 }
 
 
@@ -249,7 +271,7 @@ ngx_queues_redis_tls_flush(ngx_queues_redis_link_t *l)
 ngx_uint_t
 ngx_queues_redis_tls_waits(ngx_queues_redis_link_t *l)
 {
-    return l->record_ends[1] && !ngx_exiting && !ngx_terminate;
+    return l->record_ends[1] && !l->distant && !ngx_exiting && !ngx_terminate;
 }
 
 

@@ -12,7 +12,7 @@ use Test::More;
 use Time::HiRes qw/sleep time/;
 
 use NgxQueues::Fencing qw/node awaited/;
-use NgxQueues::Process 'free_port';
+use NgxQueues::Process qw/free_port preload_library/;
 use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
 use NgxQueues::RedisServer;
@@ -136,35 +136,62 @@ subtest 'Cluster' => sub {
     $server->finish;
 };
 
-subtest 'TLS' => sub {
-    my $redis = redis(tls => NgxQueues::Tls->new->files('localhost', '127.0.0.1'));
-    my $server = node($redis, "$TIMEOUT queues_redis_connect_timeout 60s;");
-    my $queue = NgxQueues::Queue->new($server);
+my $files = NgxQueues::Tls->new->files('localhost', '127.0.0.1');
+
+# The pauses make each send a call of its own.
+
+sub trickle {
+    my ($queue) = @_;
+
+    return map { (start_send($queue, 'x'), sleep 0.005)[0] } 1 .. 60;
+}
+
+# How many reads a busy Redis needs for those sends
+
+sub reads_of_trickle {
+    my ($redis, $queue) = @_;
+
     my $reads = sub { return ($redis->command(qw/INFO stats/) =~ /^total_reads_processed:(\d+)/m)[0] };
 
-    # The pauses make each send a call of its own.
-
-    my $trickle = sub { return map { (start_send($queue, 'x'), sleep 0.005)[0] } 1 .. 60 };
-
-    is(send_status($queue), 201, 'a send');
+    send_status($queue) == 201 or die "a send failed\n";
 
     my $before = $reads->();
 
     $redis->stop;
 
-    my @requests = $trickle->();
+    my @requests = trickle($queue);
 
     $redis->cont;
-    is_deeply([ statuses($queue, @requests) ], [ (201) x 60 ], 'sends that waited for a busy Redis are stored');
-    cmp_ok($reads->() - $before, '<', 40, 'they shared records');
+    is_deeply([ statuses($queue, @requests) ], [ (201) x 60 ], 'sends that waited for Redis are stored');
 
+    return $reads->() - $before;
+}
+
+subtest 'TLS to a distant Redis' => sub {
+    my $redis = redis(tls => $files);
+    my $server = do { local $ENV{LD_PRELOAD} = preload_library('distant'); node($redis, $TIMEOUT) };
+    my $queue = NgxQueues::Queue->new($server);
+
+    # On a busy machine, nginx can combine some.
+    ok(wait_for(sub { reads_of_trickle($redis, $queue) >= 40 }, 60), 'no call waits for a reply');
+    $server->finish;
+};
+
+subtest 'TLS' => sub {
+    my $redis = redis(tls => $files);
+    my $server = node($redis, "$TIMEOUT queues_redis_connect_timeout 60s;");
+    my $queue = NgxQueues::Queue->new($server);
+
+    cmp_ok(reads_of_trickle($redis, $queue), '<', 30, 'they share records');
     burst($queue);
     is($redis->calls('spublish'), 0, 'there is no padding');
 
     # The worker reads all outstanding replies before it leaves a demoted primary.
 
     $redis->command(qw/CLIENT PAUSE 60000 WRITE/);
-    @requests = $trickle->();
+
+    my @requests = trickle($queue);
+
     $redis->command(qw/REPLICAOF 127.0.0.1/, free_port());
     $redis->command(qw/CLIENT UNPAUSE/);
     ok(wait_for(sub { $server->error_log =~ /connection for commands lost/ }), 'a failover leaves no call in the worker');
