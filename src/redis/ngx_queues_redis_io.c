@@ -416,6 +416,7 @@ ngx_queues_redis_link_feed(ngx_queues_redis_link_t *l, size_t len)
 /*
  * If the rest of a command arrives while an earlier one blocks, as in WAIT or
  * during CLIENT PAUSE, Valkey 9.1 runs it only once further bytes arrive.
+ * On a draining TLS connection, the PING also completes the last record.
  */
 
 void

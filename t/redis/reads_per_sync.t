@@ -84,7 +84,7 @@ subtest 'one Redis' => sub {
     my $queue = NgxQueues::Queue->new($server);
 
     keep_buffers($redis);
-    $queue->send($LARGE x 3) for 1 .. 5;
+    $queue->send($LARGE x 6) for 1 .. 5;
     is($redis->calls('spublish'), 0, 'a lone sender causes no padding');
 
     my $start = time;

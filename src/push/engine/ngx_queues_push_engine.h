@@ -184,8 +184,8 @@ struct ngx_queues_push_job_s {
     const char                   *problem;     /* the last claim error logged */
     ngx_queues_push_line_e        place;       /* the line it is in */
     ngx_uint_t                    claims;      /* under way */
-    ngx_uint_t                    full_claims; /* in a row, that left messages
-                                                  behind */
+    ngx_uint_t                    full_claims; /* consecutive ones that got a
+                                                  whole batch and left more */
 
     ngx_queues_push_pacing_t      pacing;
     ngx_event_t                   pacing_timer;
