@@ -11,8 +11,8 @@ use NgxQueues::Process 'spurt';
 use Chart;
 use Figures ();
 
-my @WORKLOADS = qw/peers.* halfload slow.* replicas interfaces jobssingle jobssizing jobscalls package.* fifoone guide
-                   enqueue inbox reply.* gates.* packed.* spool.* history scrape fifo delayed dead late
+my @WORKLOADS = qw/peers.* halfload jobssingle jobssizing jobscalls package.* fifoone guide
+                   enqueue inbox reply.* gates packed.* spool.* history scrape fifo delayed dead late
                    wake push pushfair pushidle.* pushmany queenpush queenpop pubsub.* sqs largest/;
 
 sub workloads { return '^(?:' . join('|', @WORKLOADS) . ')$' }

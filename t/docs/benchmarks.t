@@ -94,30 +94,51 @@ my @small = rabbitmq_ratios(qr/^200 bytes/);
 my @large = rabbitmq_ratios(qr/^10 KB|^GitHub/);
 my @nats = map { nats_ratio($_) } map { ("Send $_", "Receive $_, then ack", "Ack and receive $_") } 1, 10;
 
-is_deeply(figure_rows($summary), [
-    [ 'Server ÷ RabbitMQ, 200 bytes of JSON', readme_ratio(min @small) . ', in batches',
+my ($rabbitmq_version) = $page =~ /RabbitMQ (\d+\.\d+)/;
+my ($readme_cpu, $readme_slow) = split /^\| With 4 ms per sync/m, $summary;
+
+is_deeply(figure_rows($readme_cpu), [
+    [ "Server ÷ RabbitMQ $rabbitmq_version, 200 bytes of JSON", readme_ratio(min @small) . ', in batches',
       readme_ratio(max @small) . ', with separate acks' ],
-    [ 'Server ÷ RabbitMQ, about 10 KB of JSON', readme_ratio(min @large) . ', unbatched',
+    [ "Server ÷ RabbitMQ $rabbitmq_version, about 10 KB of JSON", readme_ratio(min @large) . ', unbatched',
       readme_ratio(max @large) . ', in batches' ],
-    [ "Server ÷ NATS JetStream $nats_version, one queue", readme_ratio(min @nats),
-      readme_ratio(max @nats) . ', for sends in batches' ],
+    [ "Server ÷ NATS JetStream $nats_version, one queue", readme_ratio(min @nats) . ', in batches',
+      readme_ratio(max @nats) . ', with separate acks' ],
     [ 'Node.js package ÷ BullMQ', readme_ratio(min @node) . ', in batches',
       readme_ratio(max @node) . ', with one sequential sender' ],
     [ 'Python package ÷ Celery', readme_ratio(min @python), readme_ratio(max @python) ],
     [ 'Signed push ÷ Svix or WebhookX', readme_ratio(min @webhooks) . ', for a backlog',
       readme_ratio(max @webhooks) . ', with 1,000 new connections' ],
-], "the README's tables");
+], "the README's CPU times");
 
 is_deeply([ (map { rabbitmq_ratios($_) } qr/^200.*batched/, qr/separate/, qr/webhooks$/, qr/^10 KB, /),
-            nats_ratio('Send 10'),
+            (map { nats_ratio($_) } 'Ack and receive 10', 'Receive 1, then ack'),
             (map { column($node_cpu, $_, 1) } qr/batchSize/, qr/sequential/),
             map { webhook_shares($_) } qr/backlog/, qr/One event each/ ],
-          [ min(@small), max(@small), min(@large), max(@large), max(@nats),
+          [ min(@small), max(@small), min(@large), max(@large), min(@nats), max(@nats),
             min(@node), max(@node), min(@webhooks), max(@webhooks) ], 'they name the best and worst loads');
 
 cmp_ok(scalar(() = $summary =~ s/^\|.*//mgr =~ /\S+/g), '<=', 70, 'little prose follows them');
 
-is_deeply([ $summary =~ /RabbitMQ (\d+\.\d+)/ ], [ $page =~ /RabbitMQ (\d+\.\d+)/ ], "RabbitMQ's version");
+# Our figure and the peers', from these columns of a table on the page. A latency is better if it is lower.
+
+sub slow_row {
+    my ($title, $table, $name, @columns) = @_;
+
+    my ($row) = $page =~ /^\| $table.*?^(\| \Q$name\E \|[^\n]*)/ms or die "no row $name\n";
+    my ($own, @peers) = map { tr/, //dr } (split /\|/, $row)[@columns];
+    my $loses = $title =~ /ms/ ? $own > min(@peers) : $own < max(@peers);
+
+    return [ $title, rounded($own) . ($loses ? ' (we lose)' : ''), (map { rounded($_) } @peers),
+             @peers == 1 ? 'Not measured' : () ];
+}
+
+is_deeply(figure_rows($readme_slow), [
+    slow_row('Messages per second: 256 senders, 200 bytes', 'One server', '256 senders, 200 bytes', 2 .. 4),
+    slow_row('256 senders, 10 KB', 'One server', '256 senders, 10 KB', 2 .. 4),
+    (map { slow_row("Three servers: $_ senders, 200 bytes", 'Three servers', "$_ senders, 200 bytes", 2, 3) } 16, 256),
+    slow_row('Median ms for a lone message', 'One server', 'A lone message', 5 .. 7),
+], "the README's slow disk");
 
 is_deeply([ /accepts? (\S+) small .* or (\S+) in batches/ ], [ map { rate($_) } 'Send 1', 'Send 10' ], 'sends per second')
     for $summary, $page;

@@ -89,6 +89,13 @@ my ($webhooks) = $sizing =~ /about ([\d,]+) webhooks of 10 KB per second/;
 
 is_near($webhooks, 1e6 / redis_cost('10 KB: arrival', '10 KB: delivery'), 'webhooks per second');
 
+my ($per_sync, $per_second) = $sizing =~ /^\| All bodies of 10 KB.*\| (\d+) \/ 1 sync \| ([\d,]+) \|/m;
+my ($at_40_ms) = slurp("$NgxQueues::Process::top/docs/reference/benchmarks.md")
+                 =~ /^\| 256 senders, 10 KB, 40 ms per sync \| ([\d,]+)/m;
+
+is_near($per_sync, 0.04 * number($at_40_ms), 'large messages per sync');
+is_near($per_second, $per_sync / 0.004, 'and with 4 ms per sync');
+
 my %bytes = map { $_->[0] => $_->[1] } table($sizing, 'A webhook inbox');
 
 $bytes{'`default`'} = $bytes{Default};
