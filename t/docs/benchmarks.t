@@ -108,13 +108,13 @@ is_deeply(figure_rows($readme_cpu), [
       readme_ratio(max @node) . ', with one sequential sender' ],
     [ 'Python package ÷ Celery', readme_ratio(min @python), readme_ratio(max @python) ],
     [ 'Signed push ÷ Svix or WebhookX', readme_ratio(min @webhooks) . ', for a backlog',
-      readme_ratio(max @webhooks) . ', with 1,000 new connections' ],
+      readme_ratio(max @webhooks) . ', for one event at a time' ],
 ], "the README's CPU times");
 
 is_deeply([ (map { rabbitmq_ratios($_) } qr/^200.*batched/, qr/separate/, qr/webhooks$/, qr/^10 KB, /),
             (map { nats_ratio($_) } 'Ack and receive 10', 'Receive 1, then ack'),
             (map { column($node_cpu, $_, 1) } qr/batchSize/, qr/sequential/),
-            map { webhook_shares($_) } qr/backlog/, qr/One event each/ ],
+            map { webhook_shares($_) } qr/backlog/, qr/One event at/ ],
           [ min(@small), max(@small), min(@large), max(@large), min(@nats), max(@nats),
             min(@node), max(@node), min(@webhooks), max(@webhooks) ], 'they name the best and worst loads');
 
