@@ -4,8 +4,8 @@
  * its disk.  A read fills the connection's buffer, which has about 20 KB.  On a
  * slow disk, that limits a worker to a few large sends per sync.
  *
- * After a larger argument, Redis keeps a buffer of that size, until it stays
- * half empty for a moment.  So a connection with a backlog sends padding.
+ * After a larger argument, Redis keeps a buffer of that size, for as long as
+ * reads fill half of it.  So a connection with a backlog sends padding.
  *
  * That is useless with TLS: see ngx_queues_redis_tls_flush().
  */
