@@ -391,8 +391,10 @@ queues_redis "redis://queues:sesame@127.0.0.1:6379/3";
 queues_secret_file /etc/nginx/queues.secret;
 END
 
+# A step that follows a node's upgrade is for the new release.
+
 loads_in_http("the upgrade step $_", "queues_redis 127.0.0.1:6379; queues_secret_file /etc/nginx/queues.secret; $_")
-    for slurp("$NgxQueues::Process::top/docs/upgrading.md") =~ /`(queues_redis_\w+ [^`]+;)`/g;
+    for slurp("$NgxQueues::Process::top/docs/upgrading.md") =~ /`(queues_redis_\w+ [^`]+;)`(?! to each node after its upgrade)/g;
 
 loads_in_http('a cluster with the default wait', <<'END');
 queues_redis 127.0.0.1:7000 127.0.0.1:7001;

@@ -60,6 +60,8 @@ scenario $server, 'one slot and a backlog', sub {
            'take one request per job');
 };
 
+# The last release's Python package has one receive at a time.
+
 scenario $server, 'many slots and a backlog', sub {
     my ($app) = @_;
     my ($relay, @relayed) = $app->relay;
@@ -72,7 +74,7 @@ scenario $server, 'many slots and a backlog', sub {
 
     unlike($app->logged, qr/retrying/, 'keep two receives open, of which neither has timed out');
     cmp_ok($open[0]{json}{maxMessages} + $open[1]{json}{maxMessages}, '<=', 15, 'which share the free slots');
-};
+} if $NgxQueues::Packages::TREE eq $NgxQueues::Process::top;
 
 scenario $server, 'a list of queues', sub {
     my ($app) = @_;
