@@ -4,7 +4,7 @@ local SubscriptionUpdate = ...
 local Context, Lib = require('lib.context'), require('lib.lib')
 local Nulls, Rate, Report = require('lib.nulls'), require('lib.rate'), require('lib.report')
 local Policy, Subscription = require('push.policy'), require('push.subscription')
-local Keys = require('queue.keys')
+local Expiry, Keys, Records = require('queue.expiry'), require('queue.keys'), require('queue.records')
 
 
 local function check_nulls(names, s)
@@ -25,7 +25,7 @@ SubscriptionUpdate.subscription_update = Subscription.with_subscription(function
         return Report.wrong('subscription_update')
     end
 
-    local changes, new_rate = {}, nil
+    local changes, new_rate, loses_retry_policy = {}, nil, false
 
     for i = 2, #args, 2 do
         local field, value, failed = args[i], args[i + 1], nil
@@ -47,6 +47,9 @@ SubscriptionUpdate.subscription_update = Subscription.with_subscription(function
 
             elseif field == 'rl' then
                 new_rate = value
+
+            elseif field == 'rp' then
+                loses_retry_policy = value == ''
             end
         end
 
@@ -59,6 +62,10 @@ SubscriptionUpdate.subscription_update = Subscription.with_subscription(function
 
     if #changes == 0 then
         return Subscription.change_reply(root, 0, s)
+    end
+
+    if loses_retry_policy then
+        Expiry.outlast_retry_policy(root, s.q, Records.load_settings(root, s.q))
     end
 
     if new_rate then

@@ -20,7 +20,7 @@ $options{http} .= 'queues_queue o/p/failed;' . join '', map {
     "queues_queue o/p/$_ dead_letter=failed max_receives=2 on_expiry=$_;"
 } qw/dead_letter delete/;
 
-my $server = NgxQueues::Server->new(%options);
+my $server = NgxQueues::Server->new(%options, redis => { clock => 1 });
 my $sqs = NgxQueues::Sqs->new($server);
 my $queue = NgxQueues::Queue->new($server, name => 'jobs');
 my %policy = (deadLetterQueueId => 'failed', maxReceiveCount => 3);
@@ -92,6 +92,62 @@ $cli->ok(qw/queues update c-dead-letter --dead-letter-queue failed --max-receive
 is(current('c-dead-letter'), 'deadLetter, moves', 'an update of the count keeps it');
 like($cli->ok(qw/queues update c-dead-letter --on-expiry delete/)->{out},
      qr/\b7 receives.*^On expiry +delete$/ms, 'and it can be changed alone');
+
+# Queues that SQS creates delete expired messages, unless they have a retry policy.
+
+sub create_by_sqs {
+    my ($name, %attributes) = @_;
+
+    return $sqs->call(CreateQueue => QueueName => $name,
+                      Attributes => { RedrivePolicy => $redrive, %attributes })->{QueueUrl};
+}
+
+create_by_sqs('as-aws');
+is(current('as-aws'), 'unset, deletes', 'a queue of SQS');
+$cli->ok(qw/queues update as-aws/, @flags);
+is(current('as-aws'), 'delete, deletes', 'queuectl keeps that when it changes the count');
+
+my %retry = (retryPolicy => { delaysSeconds => [5] });
+my $subscriptions = $queue->{queues} =~ s/queues$/subscriptions/r;
+
+sub subscribe {
+    my ($name, %settings) = @_;
+    my $created = expect($queue->client->post($subscriptions, { queueId => $name, state => 'paused',
+        target => { url => 'https://hooks.example.com/' }, %settings }), 201);
+
+    return "$subscriptions/$created->{subscription}";
+}
+
+create_by_sqs('plain-push');
+expect($queue->client->delete(subscribe('plain-push')), 204);
+is(current('plain-push'), 'unset, deletes', 'so does a subscription without a retry policy');
+
+my %removals = (
+    'by-sqs' => sub {
+        $sqs->call(SetQueueAttributes => QueueUrl => $_[0], Attributes => { RetryDelaysSeconds => '' });
+    },
+    'by-api' => sub {
+        expect($queue->client->patch("$queue->{queues}/by-api", { retryPolicy => undef }), 200);
+    },
+    'push-updated' => sub { expect($queue->client->patch($_[0], { retryPolicy => undef }), 200) },
+    'push-deleted' => sub { expect($queue->client->delete($_[0]), 204) },
+);
+
+for my $name (sort keys %removals) {
+    my $is_pushed = $name =~ /^push/;
+    my $created = create_by_sqs($name, MessageRetentionPeriod => '60',
+                                $is_pushed ? () : (RetryDelaysSeconds => '5'));
+    my $owner = $is_pushed ? subscribe($name, %retry) : $created;
+
+    is(current($name), 'unset, moves', "$name: with a retry policy");
+    $removals{$name}->($owner);
+    is(current($name), 'unset, moves', "$name: and after its removal");
+    $sqs->call(SendMessage => QueueUrl => $created, MessageBody => $name);
+}
+
+$server->redis->advance(61);
+ok(wait_for { $sqs->attributes(QueueUrl => $dead_url)->{ApproximateNumberOfMessages} == keys %removals },
+   'their expired messages are dead-lettered');
 
 update(redrivePolicy => undef);
 is($cli->run(qw/queues update jobs/, @$_)->{status}, 2, "usage: @$_")

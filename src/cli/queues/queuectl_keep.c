@@ -44,6 +44,7 @@ queuectl_keep(queuectl_t *q, const char *policy, const queuectl_kept_t *members,
 {
     queuectl_buf_t          omitted = { 0 };
     queuectl_exit_e         rc;
+    queuectl_span_t         stored;
     queuectl_answer_t       a;
     const queuectl_kept_t  *kept;
 
@@ -71,11 +72,22 @@ queuectl_keep(queuectl_t *q, const char *policy, const queuectl_kept_t *members,
                        members[0].flag, omitted.data);
     }
 
+    stored = queuectl_json_get(a.json, policy);
+
     for (kept = members; kept->flag; kept++) {
         if (!queuectl_given(q, kept->flag)) {
-            queuectl_json_copy(queuectl_json_get(a.json, policy), kept->member,
-                               object);
+            queuectl_json_copy(stored, kept->member, object);
         }
+    }
+
+    /* a queue that SQS created deletes without onExpiry, unlike a new policy */
+
+    if (strcmp(policy, "redrivePolicy") == 0 && !queuectl_given(q, "on-expiry")
+        && queuectl_json_get(stored, "maxReceiveCount").len
+        && queuectl_json_get(stored, "onExpiry").len == 0
+        && !queuectl_json_member_true(a.json, "deadLettersOnExpiry"))
+    {
+        queuectl_buf_member_text(object, "onExpiry", "delete");
     }
 
     queuectl_http_free(&a);
