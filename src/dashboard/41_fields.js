@@ -1,7 +1,7 @@
 
 // The fields of forms, and their errors.
 
-/** @typedef {{ name: string, label: string, hidden: () => boolean, focus: () => void, wrong: (text: string) => void }} Field name is that of the API */
+/** @typedef {{ name: string, label: string, hidden: () => boolean, focus: () => void, wrong: (text: string) => void, describe: () => string }} Field name is that of the API */
 
 /** @type {(name: string, message: string) => Refused} */
 const invalid = (name, message) => new Refused(400, "invalid_argument", message, { field: name })
@@ -99,6 +99,7 @@ function field(name, label, { hint, type = "text", value = "", unit, wide, optio
   node.field = {
     name, label,
     hidden: () => node.closest("[hidden]") !== null,
+    describe: () => `“${label}” is now ${type === "checkbox" ? input.checked ? "on" : "off" : options ? input.selectedOptions[0].text : input.value || "empty"}`,
     focus() {
       input.focus()
       node.scrollIntoView({ block: "nearest" })       // with its error
@@ -166,6 +167,7 @@ function pairsField(name, one, hint, given = {}) {
 
   node.field = {
     name, label: `${one}s`, hidden: () => node.hidden, focus: () => (rows.querySelector("input") ?? add).focus(),
+    describe: () => `“${one}s” is now ${Object.entries(given).map((pair) => pair.join("=")).join(", ") || "empty"}`,
     wrong(/** @type {string} */ words) {
       wrong.textContent = words
       wrong.hidden = words === ""

@@ -4,65 +4,58 @@
 /**
  * @typedef {Record<string, any>} Values in the shape of the API
  * @typedef {{ nodes: unknown, values: () => Values }} Form
- * @typedef {{ changes: Values, current: any, before: Values, after: Values }} Edit before and after are the form's values
+ * @typedef {{ changes: Values, settings: string[], current: any }} Edit settings are the paths of what the user has changed
  */
 
 /** @type {(a: unknown, b: unknown) => boolean} */
 const isSame = (a, b) => JSON.stringify(a) === JSON.stringify(b)
 
-/** @param {unknown} value */
-const isRecord = (value) => value !== null && typeof value === "object" && !Array.isArray(value)
-
-/**
- * The APIs replace whole objects, such as labels or a policy. So this applies the user's change to the current one.
- * If that has been removed meanwhile, the form's own is saved whole: the API would complete a part with its defaults.
- * @type {(before: any, after: any, current: any) => any}
- */
-function rebased(before, after, current) {
-  if (isSame(before, after)) return current
-  if (!isRecord(after) || !isRecord(current) || Array.isArray(before)) return after
-  return Object.fromEntries(Object.keys({ ...current, ...before, ...after })
-    .map((name) => [name, rebased(before?.[name], after[name], current[name])]).filter(([, value]) => value !== undefined))
+/** @type {(a: any, b: any, path?: string) => string[]} the paths at which two values differ, such as "rateLimit.burst" */
+function differences(a, b, path = "") {
+  if (![a, b].some((value) => value && typeof value === "object" && !Array.isArray(value))) return isSame(a, b) ? [] : [path]
+  return Object.keys({ ...a, ...b }).flatMap((name) => differences(a?.[name], b?.[name], path ? `${path}.${name}` : name))
 }
 
-/** @type {(before: Values, after: Values, current: Values) => Values} a setting that after lacks stays as it is */
-const changesOf = (before, after, current) => Object.fromEntries(Object.keys(after)
-  .filter((name) => !isSame(before[name], after[name])).map((name) => [name, rebased(before[name], after[name], current[name])]))
+/** @type {(values: Values, paths: string[]) => Values} */
+const membersAt = (values, paths) => Object.fromEntries(paths.map((path) => path.split(".")[0]).map((name) => [name, values[name]]))
 
 /**
- * After a lost response, a changed value may be either one. This makes it differ from both, so that the next save sends it.
- * @type {(before: any, after: any) => any}
+ * Saves nothing if someone else has changed a setting that the save would write. confirm() asks before a loss, and save() returns the confirmation.
+ * @param {{ title: string, read: () => Promise<any>, form: (resource: any) => Form | Promise<Form>, confirm?: (edit: Edit) => Promise<void>,
+ *   save: (edit: Edit) => Promise<string>, settingOf?: (path: string, wanted: Values, now: Values) => string, declared?: string[] }} options
+ *   settingOf names the part that the API replaces as a whole; declared are the API fields that nginx.conf sets
  */
-function withUnknowns(before, after) {
-  if (isSame(before, after)) return before
-  if (!isRecord(before) || !isRecord(after)) return ["unknown"]
-  return Object.fromEntries(Object.keys({ ...before, ...after }).map((name) => [name, withUnknowns(before[name], after[name])]))
-}
-
-/**
- * @param {object} options
- * @param {string} options.title
- * @param {() => Promise<any>} options.read
- * @param {(resource: any) => Form | Promise<Form>} options.form
- * @param {(edit: Edit) => Promise<string>} options.save returns the confirmation
- * @param {string[]} [options.declared] the API fields that nginx.conf sets
- */
-function editIn({ title, read, form, save, declared }) {
+function editIn({ title, read, form, confirm, save, settingOf = (path) => path.split(".")[0], declared }) {
   return openAfter(async () => form(await read()), ({ nodes, values }) => {
-    let before = values()
-    const undone = markDeclared(askIn({
-      title, action: "Save", inside: nodes, isIdempotent: true,
-      async submit() {
-        const after = values()
-        if (isSame(before, after)) return say("Nothing was changed.")
-        const current = await read()
-        const confirmation = await save({ changes: changesOf(before, after, current), current, before, after }).catch((error) => {
-          if (error.isUncertain) before = withUnknowns(before, after)
-          throw error
-        })
-        say(confirmation + undone())
-      },
-    }), declared)
+    const known = [values()]               // and the values of each save whose response was lost
+    const undone = markDeclared(askIn({ title, action: "Save", inside: nodes, isIdempotent: true, submit }), declared)
+
+    /** @type {(wanted: Values, edited: string[]) => Promise<Edit>} */
+    async function prepare(wanted, edited) {
+      const current = await read()
+      const fresh = await form(current)
+      const now = fresh.values()
+      const settings = [...new Set(edited.map((path) => settingOf(path, wanted, now)))]
+      const foreign = differences(wanted, now).filter((path) => known.every((before) => differences(before, now).includes(path)))
+      const conflicts = foreign.filter((path) => settings.includes(settingOf(path, wanted, now)))
+      if (conflicts.length === 0) return { changes: membersAt(wanted, edited), settings, current }
+
+      const fields = fieldsIn(h("div", {}, fresh.nodes)).filter((f) => !f.hidden())
+      const describe = (/** @type {string[]} */ paths) => [...new Set(paths.flatMap((path) => fieldNamed(fields, path)?.describe() ?? []))].join("; ")
+      throw new Refused(409, "conflict", "Nothing was saved, because a setting has changed since this form opened. "
+        + `${describe(conflicts) || describe(foreign)}. To change it, open the form again.`)      // another change can have hidden its field
+    }
+
+    async function submit() {
+      const wanted = values()
+      const edited = known.flatMap((before) => differences(before, wanted))
+      if (edited.length === 0) return say("Nothing was changed.")
+      await confirm?.(await prepare(wanted, edited))        // the user can take long to answer, so the save checks again
+      say(await save(await prepare(wanted, edited)).catch((error) => {
+        if (error.isUncertain) known.push(wanted)
+        throw error
+      }) + undone())
+    }
   })
 }
 

@@ -6,6 +6,8 @@
 const known = (as) => QUEUES.project.test(as.project) ? get("/queues?pageSize=1", { as, has: "queues" }) : lookForTopics(as)
 
 function misnamed(organization, project) {
+  const empty = [organization, project].find(({ text }) => text === "")
+  if (empty) return [empty, "Enter a name."]
   if (!QUEUES.project.test(organization.text)) return [organization, "Use 1 to 64 letters, digits, “_” or “-”."]
   if ([QUEUES, PUBSUB].some((api) => api.project.test(project.text))) return null
   return [project, "Use 1 to 64 letters, digits, “_” or “-”. A Pub/Sub-only project may also use “.” and “:” and must start with a letter or digit."]

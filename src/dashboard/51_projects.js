@@ -35,7 +35,11 @@ function projectChooser(keyInput, choose) {
     const key = keyInput.value.trim()
     try {
       const { projects, more } = await listProjects(key)
-      if (key !== keyInput.value.trim() || projects.length === 0) return true
+      if (key !== keyInput.value.trim()) return true
+      if (projects.length === 0) {
+        if (!more) node.replaceChildren(h("h2", {}, "No projects yet"), h("p", { class: "under" }, "Enter any names that your key allows. A project exists once it has a queue, topic or log."))
+        return true
+      }
       node.replaceChildren(h("h2", {}, "Choose a project"), h("ul", {}, projects.map((entry) =>
         h("li", {}, button(`${entry.organization} / ${entry.project}`, () => choose(entry), "")))))
       if (more) node.append(h("p", { class: "under" }, "If your project is not listed, enter its name above."))

@@ -27,6 +27,7 @@ function sendMessage(page) {
   })
   const priority = queue.priorities && field("priority", "Priority", { type: "number", optional: true, hint: "0 (default) to 9. The highest is received first." })
   const send = idempotentPost(`${queueAt(queue.queue)}/messages`)
+  let sent
   if (key) revealWith(key, ifExists)
 
   askIn({
@@ -53,6 +54,8 @@ function sendMessage(page) {
           throw invalid("deliverAt", "Enter a complete date and time.")
         }
       }
+      if (!isSame(message, sent)) checkMessage(message, page.queue)      // the time of a repeat may have passed
+      sent = message
       const [stored] = (await send(message)).messages
       const waits = message.delaySeconds > 0 || Date.parse(message.deliverAt) > Date.now()
       say(stored.duplicate ? `The message is a duplicate of ${stored.messageId} and was not stored again.`

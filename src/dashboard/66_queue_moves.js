@@ -120,7 +120,7 @@ function redrive(page, queue) {
     }
   }
 
-  const summary = () => `${isUncertain ? "At least " : ""}${plural(moved, "message")} moved.`
+  const summary = () => (isUncertain && moved === 0 ? "The repeat moved no further messages." : `${isUncertain ? "At least " : ""}${plural(moved, "message")} moved.`)
 
   confirmIn({
     title: isLive ? `Move the messages of ${queue.name}?` : `Redrive ${queue.name}?`, action: isLive ? "Move messages" : "Redrive",
@@ -140,7 +140,7 @@ function redrive(page, queue) {
       } finally {
         page.again()
       }
-      if (remaining === 0) return say(summary())
+      if (remaining === 0) return say(isUncertain ? `${summary()} None are left.` : summary())
       if (!until) {
         status.textContent = `${summary()} ${count(remaining)} not moved: `
           + whyNotMoved(await get(queueAt(queue.queue)), moved > 0 || isUncertain, Boolean(destination.text))

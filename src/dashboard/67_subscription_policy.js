@@ -37,13 +37,14 @@ const policyRows = ({ retryPolicy, rateLimit }) => [
  * @param {string} text
  * @param {RegExp} pattern
  * @param {string} name
- * @param {string} rule
+ * @param {number} most
+ * @param {string} what
  */
-const numberList = (text, pattern, name, rule) => text.split(/[\s,]+/).filter(Boolean).map((item) => {
-  const parts = pattern.exec(item)
-  if (!parts) throw invalid(name, rule)
-  return Number(parts[1]) * DELAY_UNITS[parts[2] || "s"]
-})
+function numberList(text, pattern, name, most, what) {
+  const items = text.split(/[\s,]+/).filter(Boolean).map((item) => pattern.exec(item))
+  if (items.length === 0 || items.length > most || !items.every((parts) => parts !== null)) throw invalid(name, `Enter 1 to ${most} ${what}.`)
+  return items.map((parts) => Number(parts[1]) * DELAY_UNITS[parts[2] || "s"])
+}
 
 /**
  * @param {RetryPolicy | null | undefined} stored
@@ -54,7 +55,7 @@ const delaysField = (stored, hint, wide = false) => field("retryPolicy.delaysSec
 })
 
 /** @param {string} text */
-const readDelays = (text) => numberList(text, /^(\d{1,9})([smhd]?)$/, "retryPolicy.delaysSeconds", "Enter delays such as 5s, 5m, 2h.")
+const readDelays = (text) => numberList(text, /^(\d{1,9})([smhd]?)$/, "retryPolicy.delaysSeconds", 20, "delays, such as 5s, 5m, 2h")
 
 /**
  * @param {RateLimit | null | undefined} stored
@@ -98,17 +99,18 @@ function policyFields({ retryPolicy, rateLimit }) {
 
   const readRetryPolicy = () => ({
     delaysSeconds: readDelays(delays.text),
-    pauseOn: statuses.text ? numberList(statuses.text, /^(\d{3})$/, "retryPolicy.pauseOn", "Enter HTTP statuses such as 404, 410.") : undefined,
+    pauseOn: statuses.text ? numberList(statuses.text, /^(\d{3})$/, "retryPolicy.pauseOn", 10, "HTTP statuses, such as 404, 410") : undefined,
     pauseAfterSeconds: pauseAfter.number,
     acknowledgeOn: acknowledgeOn.text
-      ? numberList(acknowledgeOn.text, /^(\d{3})$/, "retryPolicy.acknowledgeOn", "Enter HTTP statuses such as 302, 303.") : undefined,
+      ? numberList(acknowledgeOn.text, /^(\d{3})$/, "retryPolicy.acknowledgeOn", 10, "HTTP statuses, such as 302, 303") : undefined,
   })
 
   return {
     nodes: [delays.node, statuses.node, pauseAfter.node, acknowledgeOn.node, ...limit.nodes],
-    values: () => ({
-      retryPolicy: delays.text || statuses.text || pauseAfter.text || acknowledgeOn.text ? readRetryPolicy() : null,
-      rateLimit: limit.value(),
-    }),
+    values() {
+      const dependent = !delays.text && [statuses, pauseAfter, acknowledgeOn].find(({ text }) => text)
+      if (dependent) throw invalid("retryPolicy.delaysSeconds", `“${dependent.node.field.label}” needs retry delays. Enter some, or empty that too.`)
+      return { retryPolicy: delays.text ? readRetryPolicy() : null, rateLimit: limit.value() }
+    },
   }
 }

@@ -98,6 +98,9 @@ function described(s, reportQueue) {
   ]
 }
 
+// The API returns no header's value, so an edit can tell only by the names that someone has changed the headers.
+const HEADER_NAMES = "target.headers.names"
+
 function subscriptionFields(s, secret) {
   const kind = field("target.kind", "Deliver to", {
     wide: true, options: [["https", "A URL"], ["location", "An nginx location"]], value: s?.target.kind ?? "https",
@@ -109,15 +112,18 @@ function subscriptionFields(s, secret) {
     wide: true, type: "url", value: s?.target.url ?? "", placeholder: "https://hooks.example.com/queues/orders",
     hint: "An HTTPS URL with a public hostname and a trusted certificate, or an http:// URL if the server allows it.",
   })
-  const keep = s?.target.headerNames && field("keepHeaders", "Keep the stored headers", {
+  const keep = s?.target.headerNames && field(HEADER_NAMES, "Keep the stored headers", {
     type: "checkbox", wide: true, value: true,
     hint: `${s.target.headerNames.join(", ")}. Clear this to replace or remove them. A new host or location needs new headers.`,
   })
+  if (keep) keep.node.field.describe = () => `“Headers” is now ${s.target.headerNames.join(", ")}`
   const headers = pairsField("target.headers", "Header", "Optional, such as Authorization. Values are stored encrypted and never shown again.")
   headers.node.classList.add("wide")
   const format = field("target.format", "Format", {
     wide: true, options: [["batch", "Batch"], ["raw", "Raw"]], value: s?.target.format ?? "batch",
-    hint: "Batch sends messages in a JSON envelope. Raw sends each message's body as its own request.",
+    hint: "Batch sends messages in a JSON envelope. Raw sends each message's body as its own request."
+      + (s?.target.attributeHeaders || s?.target.signature || s?.reportQueueId
+        ? " Attribute headers, a signature and a report queue need Raw. To remove them, use queuectl subscriptions update." : ""),
   })
   const batch = field("batchSize", "Batch size", {
     type: "number", value: String(s?.batchSize ?? 10), hint: "Maximum messages per delivery: 1 to 10.",
@@ -151,6 +157,7 @@ function subscriptionFields(s, secret) {
       target: {
         ...(kind.text === "location" ? { name: name.text } : { url: url.text }),
         ...(!headers.node.hidden && { headers: headers.pairs() ?? (keep && {}) }),
+        ...(s && { kind: kind.text, "headers.names": headers.node.hidden ? s.target.headerNames : Object.keys(headers.pairs() ?? {}) }),
         format: format.text,
         timeoutSeconds: timeout.number,
       },
@@ -176,35 +183,25 @@ function subscribe(page, draw) {
   }))
 }
 
-// The API replaces all headers and returns no values, so a change cannot be applied to the current ones.
-
-function rejectUnseenHeaders({ headerNames = [] }, seen) {
-  const unseen = headerNames.filter((name) => !seen.includes(name))
-  if (unseen.length) {
-    throw new Refused(409, "conflict", `Saving would remove headers that were added after this form opened: ${unseen.join(", ")}. Cancel, and edit the subscription again.`)
-  }
-}
+// The API updates a target by its members, of which kind, name and url are one setting.
+const subscriptionSettingOf = (path) => /^(target\.)?\w+/.exec(path)[0].replace(/^target\.(kind|name)$/, "target.url")
 
 function editSubscription(queue, draw) {
   const { declared } = queue
-  let shownHeaders
   return editIn({
     title: "Edit subscription", declared: declared?.subscription ? ["target.kind", ...declared.subscriptionSettings ?? []] : [],
+    form: subscriptionFields, settingOf: subscriptionSettingOf,
     async read() {
       const current = await subscriptionOf(queue)
       if (!current) throw new Refused(404, "not_found", "The subscription has been deleted.")
       return current
     },
-    form(current) {
-      shownHeaders = current.target.headerNames ?? []
-      return subscriptionFields(current)
-    },
-    async save({ changes, current, before, after }) {
-      if (changes.target) changes.target = changesOf(before.target, after.target, current.target)
-      if (changes.target?.headers) rejectUnseenHeaders(current.target, [...shownHeaders, ...Object.keys(after.target.headers)])
+    async save({ changes, settings, current }) {
+      changes.target &&= membersAt(changes.target, ["url", "name", "headers", "format", "timeoutSeconds"]
+        .filter((name) => settings.includes(subscriptionSettingOf(`target.${name}`))))
       draw(await call("PATCH", subscriptionAt(current.subscription), changes).catch((error) => {
-        if (error.field !== "target.headers" || after.target.headers || !current.target.headerNames) throw error
-        throw invalid("keepHeaders", "The stored headers cannot go to another host or location. Clear this, and enter any headers again.")
+        if (error.field !== "target.headers" || changes.target?.headers || !current.target.headerNames) throw error
+        throw invalid(HEADER_NAMES, "The stored headers cannot go to another host or location. Clear this, and enter any headers again.")
       }))
       return "Subscription saved. Changes apply from the next delivery."
     },
@@ -216,7 +213,9 @@ function rotate(s) {
   secret.showAfter(confirmIn({
     title: "Rotate the signing secret?", action: "Rotate secret", kind: "first", isIdempotent: true,
     inside: [h("p", {}, "The new secret is shown only once. Deliveries are also signed with the old one for up to 24 hours, so add the new one to your endpoint within that time."),
-      h("p", {}, "At most four secrets are active. If this is the fourth rotation within 24 hours, the oldest stops immediately."), secret.existing.node],
+      h("p", {}, "At most four secrets are active. If this is the fourth rotation within 24 hours, the oldest stops immediately."),
+      s.target.signature && note(`The secret of the signature ${s.target.signature.name} is not rotated. To change it, use queuectl subscriptions update.`, "warn"),
+      secret.existing.node],
     submit: () => secret.send((signingSecret) => post(`${subscriptionAt(s.subscription)}/rotate-secret`, { signingSecret })),
   }))
 }

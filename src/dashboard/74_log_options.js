@@ -56,7 +56,7 @@ function logFields(log) {
       .map(({ node }) => node)),
     values: () => ({
       namespace: texts.namespace.input.value, task: texts.task.input.value,
-      ...Object.fromEntries(Object.entries(numbers).filter(([, f]) => !f.node.hidden).map(([name, f]) => [name, f.number])),
+      ...Object.fromEntries(Object.entries(numbers).map(([name, f]) => [name, f.node.hidden ? was?.[name] : f.number])),
       retentionEnabled: retention.input.checked, encryptionEnabled: sealed.input.checked,
       deadLetterQueue: dead.input.checked, dlqAfterMaxRetries: dead.input.checked,
     }),
@@ -88,8 +88,8 @@ function editLog(page) {
   const shown = visibleString(page.name)
   return editIn({
     title: `Options for ${shown}`, read: () => oneLog(page.name), form: logFields,
+    confirm: ({ changes, current }) => confirmLogRetention(current, { ...current.options, ...changes }),
     async save({ changes, current }) {
-      await confirmLogRetention(current, { ...current.options, ...changes })
       const { namespace, task, options } = await configureLog(page.name, changes)
       page.changed({ ...current, namespace, task, options })
       return `Options for ${shown} saved.`
@@ -105,7 +105,7 @@ function createLog() {
     title: "Create a log", action: "Create log", inside: [h("div", { class: "fields" }, name.node), fields.nodes], isIdempotent: true,
     async submit() {
       const queue = newLogName(name)
-      const changes = changesOf(defaults, fields.values(), {})
+      const changes = membersAt(fields.values(), differences(defaults, fields.values()))
       if ((await theLog(queue)).length) {            // it would have these options then
         throw new Refused(409, "already_exists", "A log with this name already exists.", { field: "queue" })
       }

@@ -71,8 +71,5 @@ function nameIn(name) {
 
 const labelsField = (labels) => pairsField("labels", "Label", "Up to 64 labels. Use lowercase letters, digits, “_” and “-”.", labels)
 
-// The API omits empty labels. A form must not take that for a removed policy.
-const withLabelMap = (resource) => ({ labels: {}, ...resource })
-
 const patchResource = (what, id, changes, mask = Object.keys(changes)) =>
   pubsub("PATCH", `/${what}s/${encodeURIComponent(id)}`, { [what]: changes, updateMask: mask.join(",") })

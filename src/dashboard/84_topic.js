@@ -95,10 +95,12 @@ function topicFields(topic) {
 function editTopic(id, done) {
   const kept = ({ messageRetentionDuration = "0s" }) => secondsOf(messageRetentionDuration)
   return editIn({
-    title: `Settings for ${id}`, read: () => getTopic(id).then(withLabelMap), form: topicFields,
-    async save({ changes, current }) {
+    title: `Settings for ${id}`, read: () => getTopic(id), form: topicFields,
+    async confirm({ changes, current }) {
       const seconds = kept({ ...current, ...changes })
       if (seconds < kept(current)) await confirmShortening(id, "messageRetentionDuration", deletionText("messages that the topic keeps for replay", seconds))
+    },
+    async save({ changes }) {
       done(await patchResource("topic", id, changes))
       return "Settings saved."
     },

@@ -161,14 +161,12 @@ async function confirmSubRetention(id, current, wanted) {
 
 function editSub({ id, changed }) {
   return editIn({
-    title: `Settings for ${id}`, read: () => getSub(id).then(withLabelMap), form: subFields,
-    async save({ changes, current, before, after }) {
-      await confirmSubRetention(id, current, { ...current, ...changes })
-      // A push subscription that stays one keeps the members that the form lacks.
-      const staysPush = before.pushConfig.pushEndpoint && after.pushConfig.pushEndpoint
-      if (changes.pushConfig) changes.pushConfig = staysPush ? changesOf(before.pushConfig, after.pushConfig, current.pushConfig) : after.pushConfig
-      const mask = Object.keys(changes).flatMap((name) => (name === "pushConfig" && staysPush ? Object.keys(changes[name]).map((part) => `${name}.${part}`) : name))
-      changed(await patchResource("subscription", id, changes, mask))
+    title: `Settings for ${id}`, read: () => getSub(id), form: subFields,
+    // A push subscription that stays one keeps the members that the form lacks.
+    settingOf: (path, wanted, now) => (wanted.pushConfig.pushEndpoint && now.pushConfig.pushEndpoint ? /^(pushConfig\.)?\w+/ : /^\w+/).exec(path)[0],
+    confirm: ({ changes, current }) => confirmSubRetention(id, current, { ...current, ...changes }),
+    async save({ changes, settings }) {
+      changed(await patchResource("subscription", id, changes, settings))
       return "Settings saved."
     },
   })

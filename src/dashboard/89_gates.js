@@ -18,6 +18,9 @@ const GATE_PAUSES = [["60", "For 1 minute"], ["600", "For 10 minutes"], ["3600",
 /** @param {Gate} gate */
 const gateAt = ({ name }) => `/gates/${encodeURIComponent(name)}`
 
+/** @type {(gate: Gate) => Promise<Gate>} as it is now. A key that sees the page may lack the permission to get one gate. */
+const currentGate = async (gate) => (await get("/gates", { has: "gates" })).gates.find((/** @type {Gate} */ { name }) => name === gate.name) ?? gate
+
 /**
  * A project without gates has no tab for them, and neither has a key that may not list them.
  * @param {object} as a copy of the session
@@ -51,11 +54,23 @@ async function surveyGates() {
  */
 function pauseGate(gate, refresh) {
   const length = field("durationSeconds", "Duration", { options: GATE_PAUSES, value: "600", optional: true })
+  let wasLost = false
   confirmIn({
     title: `Pause ${gate.name}?`, action: "Pause gate", isIdempotent: true,
     inside: [h("p", {}, "Running requests finish. New requests wait, and get 503 after the timeout of queues_wait (default: 30 seconds)."), length.node],
     async submit() {
-      await post(`${gateAt(gate)}/pause`, { durationSeconds: length.number })
+      // A second pause replaces the first, and so could end it early.
+      const { state, pausedUntil } = await currentGate(gate)
+      if (state === "paused") {
+        const fact = `${gate.name} is already paused until ${pausedUntil ? moment(pausedUntil).textContent : "it is resumed"}.`
+        await refresh()
+        if (wasLost) return say(`Gate ${fact}`)
+        throw new Refused(409, "conflict", `Nothing was changed, because ${fact}`)
+      }
+      await post(`${gateAt(gate)}/pause`, { durationSeconds: length.number }).catch((error) => {
+        wasLost ||= error.isUncertain
+        throw error
+      })
       await refresh()
       say(`Gate ${gate.name} paused.`)
     },
@@ -83,7 +98,7 @@ async function resumeGate(gate, refresh) {
 function editGateLimits(gate, refresh) {
   return editIn({
     title: `Limits of ${gate.name}`,
-    read: async () => (await get("/gates", { has: "gates" })).gates.find((/** @type {Gate} */ { name }) => name === gate.name) ?? gate,
+    read: () => currentGate(gate),
     form(/** @type {Gate} */ current) {
       const inputs = GATE_LIMITS.map(([name, label, hint]) =>
         field(name, label, { type: "number", value: String(current[name]), hint, off: name === "maxConcurrencyPerGroup" ? 0 : undefined }))

@@ -43,6 +43,9 @@ $cli->ok(qw/send events body -a type=paid -a id=evt-1/);
 is_deeply([@{ ($site->endpoint->wait(1))[0]{headers} }{qw/x-event webhook-id acme-signature/}],
           ['paid', 'evt-1', hmac_sha256_hex('body', $secret)], 'the secret keeps its spaces');
 
+like($cli->ok(qw/subscriptions rotate-secret events/)->{err}, qr/own signature was not rotated/,
+     'a rotation says that this secret stays');
+
 for my $case (
     [qr/expected NAME=VALUE/, qw/--attribute-header X-Event/],
     [qr/cannot be combined/, qw/--attribute-header A=b --no-attribute-headers/],
@@ -51,7 +54,7 @@ for my $case (
     [qr/requires --signature/, '--signature-secret-file', $file],
     [qr/--signature-secret-file: No such/, qw/--signature acme --signature-secret-file hush/],
     [qr/secret/, qw/--signature acme/],
-    [qr/raw/, qw/--format batch/],
+    [qr/raw.*Remove that setting too/, qw/--format batch/],
 ) {
     my ($error, @flags) = @$case;
     my $result = $cli->run(@update, @flags);

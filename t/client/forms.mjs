@@ -5,8 +5,9 @@ import { createRequire } from "node:module"
 
 import { Browser } from "./dashboard/browser.mjs"
 import { dialogs } from "./dashboard/dialogs.mjs"
-import { defaults, editForms, wholeObjects } from "./dashboard/edit_forms.mjs"
+import { conflicts, defaults, editForms, neighbours } from "./dashboard/edit_forms.mjs"
 import { errorLabels, expiredToken, failingProxy, losses, views } from "./dashboard/explanations.mjs"
+import { sendMistakes, words } from "./dashboard/mistakes.mjs"
 import { automaticRepeats, lateRepeats, navigation, redriveOnce, secrets } from "./dashboard/once.mjs"
 
 const require = createRequire(`${process.env.MODULES}/package.json`)
@@ -16,7 +17,7 @@ await browser.start()
 try {
   const only = process.env.ONLY?.split(",")
   const wanted = Object.entries({
-    editForms, dialogs, wholeObjects, defaults, navigation, redriveOnce, automaticRepeats, lateRepeats, secrets,
+    conflicts, editForms, dialogs, neighbours, sendMistakes, words, defaults, navigation, redriveOnce, automaticRepeats, lateRepeats, secrets,
     losses, errorLabels, views, expiredToken, failingProxy,
   }).filter(([name]) => !only || only.includes(name))
   await Promise.all([1, 2].map(async () => {

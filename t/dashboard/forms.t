@@ -23,12 +23,15 @@ my $server = NgxQueues::Server->new(workers => 2,
             . " queues_push_proxy 127.0.0.1:$closed_port address_check=proxy;"
             . ' queues_oidc_issuer https://queues.example.com;'
             . ' queues_oidc_key ' . NgxQueues::Jwt->rsa->private . ';'
-            . ' queues_gate o/editForms/app; queues_gate o/dialogs/app;'
+            . join('', map { " queues_gate o/$_/app;" } qw/editForms conflicts neighbours dialogs words/)
+            . ' queues_signature acme hmac header=Acme-Signature;'
             . ' queues_queue o/dialogs/inbox; queues_queue o/dialogs/archive;',
     server => <<"END");
     location /dashboard/   { queues_dashboard; }
     location /api/v1/      { queues_queen_api o/logs; }
     location /v1/projects/ { queues_pubsub_api o; }
+    location /sqs/editForms/ { queues_sqs_api o/editForms; queues_auth off; }
+    location /sqs/conflicts/ { queues_sqs_api o/conflicts; queues_auth off; }
     location = /archived   { queues_enqueue o/dialogs/inbox copy=archive; }
     location \@hook  { queues_push_target hook *; proxy_pass http://127.0.0.1:$hook_port; }
     location \@other { queues_push_target other *; return 204; }

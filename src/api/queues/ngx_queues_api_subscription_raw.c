@@ -273,7 +273,7 @@ ngx_queues_api_raw_settings_check(ngx_queues_api_t *api,
     }
 
     (void) ngx_sprintf(rule, "must be \"raw\" while the subscription has "
-                             "\"%s\"; also set that to null%Z", field);
+                             "\"%s\". Remove that setting too%Z", field);
 
     return ngx_queues_api_invalid_field(api, "target.format", (char *) rule);
 }

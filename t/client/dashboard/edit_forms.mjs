@@ -1,6 +1,8 @@
-// Every form that edits something. Each field is changed alone and then emptied, while the API changes the other settings.
+// Every form that edits something. Each field is changed alone and then emptied, while the API changes the other settings or the same one.
 
 import { dialog, inDialog, within } from "./browser.mjs"
+import { checkWidths } from "./explanations.mjs"
+import { PHONE } from "./problems.mjs"
 import { callersOf } from "./source.mjs"
 import { press } from "./triage.mjs"
 
@@ -21,6 +23,8 @@ function nested(settings) {
 
 const without = (object, ...names) => Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)))
 const overlaps = (a, b) => a === b || a.startsWith(`${b}.`) || b.startsWith(`${a}.`)
+const settingOf = (path) => /^((target|pushConfig|options)\.)?\w+/.exec(path)[0].replace("headerNames", "headers").replace(/^target\.(kind|name)$/, "target.url")
+const writes = (changes, path) => Object.keys(changes).some((changed) => overlaps(settingOf(path), settingOf(changed)))
 const sorted = (settings) => Object.entries(settings).sort(([a], [b]) => (a < b ? -1 : 1))
 
 const applied = (settings, changes) => ({
@@ -29,9 +33,12 @@ const applied = (settings, changes) => ({
 
 // A form has these members:
 //   settings  path → [its value when the form opens, the value that the API sets meanwhile]
+//   create    replaces the resource before each trial; clear removes what the settings leave
+//   removals  setting → the update that removes it or turns it off
 //   fields    label → trials, each [input, the settings that it changes]. An input is a text, an option, a checkbox's state or a function.
 
 const REJECTED = null
+const validTrial = (trials) => trials.find(([, changes]) => changes !== REJECTED)
 const required = ["", REJECTED]
 const number = (path, value, empty) => [[String(value), { [path]: value }], empty === undefined ? required : ["", { [path]: empty }]]
 
@@ -40,6 +47,8 @@ const addPair = (what, name, value) => async (page) => {
   await dialog(page).getByLabel(`${what} name`).last().fill(name)
   await dialog(page).getByLabel(`${what} value`).last().fill(value)
 }
+
+const nulls = (...names) => Object.fromEntries(names.map((name) => [name, { [name]: null }]))
 
 const LABELS = { "labels.team": ["a", "b"], "labels.added": [null, "meanwhile"] }
 const LABEL_TRIALS = [[addPair("Label", "mine", "x"), { "labels.mine": "x" }], [(page) => inDialog(page, "Remove").click(), { "labels.team": null }]]
@@ -54,10 +63,23 @@ const rateTrials = (unit) => ({
 async function editQueue(t) {
   const dead = []
   for (const name of ["dead-a", "dead-b", "dead-c", "edited"]) dead.push((await t.api("POST", "/queues", { name })).queueId)
-  return {
-    route: "#/queues/edited", open: (page) => press(page, "Edit settings"),
-    read: async () => without(await t.api("GET", "/queues/edited"), "updatedAt", "deadLettersOnExpiry", "counts"),
-    write: (settings) => t.api("PATCH", "/queues/edited", settings),
+  const queue = (name) => ({
+    route: `#/queues/${name}`, open: (page) => press(page, "Edit settings"), write: (settings) => t.api("PATCH", `/queues/${name}`, settings),
+    async read() {
+      const { deadLettersOnExpiry, ...rest } = without(await t.api("GET", `/queues/${name}`), "updatedAt", "counts")
+      return { ...rest, redrivePolicy: rest.redrivePolicy ? { ...rest.redrivePolicy, onExpiry: deadLettersOnExpiry ? "deadLetter" : "delete" } : null }
+    },
+  })
+  const noFinished = { finishedRetentionSeconds: 0, finishedBodies: false }
+  const noWindow = { deduplicationWindowSeconds: 0, contentBasedDeduplication: false }
+  const notFair = { fairGroups: false, maxInFlightPerGroup: 0 }
+  const form = {
+    ...queue("edited"),
+    removals: {
+      ...Object.fromEntries(["receiveWaitSeconds", "delaySeconds", "maxBacklog"].map((name) => [name, { [name]: 0 }])),
+      ...Object.fromEntries([noFinished, noWindow, notFair].flatMap((off) => Object.keys(off).map((name) => [name, off]))),
+      ...nulls("retryPolicy", "rateLimit", "redrivePolicy"),
+    },
     settings: {
       visibilityTimeoutSeconds: [31, 32], receiveWaitSeconds: [1, 2], retentionSeconds: [7000, 7001], delaySeconds: [1, 2], maxMessageBytes: [2000, 2001],
       maxBacklog: [100, 101], deduplicationWindowSeconds: [60, 61], finishedRetentionSeconds: [600, 601], finishedBodies: [true, false],
@@ -86,6 +108,29 @@ async function editQueue(t) {
       "On expiry": [["delete", { "redrivePolicy.onExpiry": "delete" }]],
     },
   }
+
+  // The retry delays decide what such a queue does on expiry, until the Queues API sets its redrive policy. So each trial needs a new one.
+  const sqs = (action, parameters) => t.ask("POST", `/sqs/${t.project}/`, parameters, { "X-Amz-Target": `AmazonSQS.${action}`, "Content-Type": "application/x-amz-json-1.0" })
+  const ofSqs = (name, settings, fields) => ({
+    ...form, ...queue(name), settings: { ...without(form.settings, "redrivePolicy.onExpiry"), ...settings }, fields,
+    async create() {
+      await t.api("DELETE", `/queues/${name}`).catch(() => {})
+      await sqs("CreateQueue", { QueueName: name })
+    },
+    async write({ redrivePolicy, ...rest }) {
+      if (Object.keys(rest).length) await t.api("PATCH", `/queues/${name}`, rest)
+      if (redrivePolicy === undefined) return
+      const deadName = ["dead-a", "dead-b"][dead.indexOf(redrivePolicy?.deadLetterQueueId)]
+      const policy = redrivePolicy && { deadLetterTargetArn: `arn:aws:sqs:us-east-1:000000000000:${deadName}`, maxReceiveCount: redrivePolicy.maxReceiveCount }
+      await sqs("SetQueueAttributes", { QueueUrl: name, Attributes: { RedrivePolicy: policy ? JSON.stringify(policy) : "" } })
+    },
+  })
+  return [form, ofSqs("sqs-retried", {}, form.fields), ofSqs("sqs-plain", { "retryPolicy.delaysSeconds": [null, null] }, {
+    "Retry delays": [["7", { "retryPolicy.delaysSeconds": [7] }]],
+    "Dead-letter queue": form.fields["Dead-letter queue"],
+    "Max receive count": form.fields["Max receive count"],
+    "On expiry": [["deadLetter", { "redrivePolicy.onExpiry": "deadLetter" }]],
+  })]
 }
 
 // Two subscriptions show all fields: one of a URL, and one of a location with stored headers.
@@ -101,6 +146,11 @@ async function editSubscription(t) {
   }
   const url = "https://hooks.example.com"
   return [await subscribed("to-url", { url }, {
+    clear: async () => t.api("PATCH", `/subscriptions/${(await t.api("GET", "/subscriptions?queue=to-url")).subscriptions[0].subscription}`, { target: { headers: {} } }),
+    removals: {
+      ...nulls("retryPolicy", "rateLimit"), "target.url": { target: { name: "hook" } }, batchSize: { target: { format: "raw" } },
+      "target.headers": { target: { headers: { "X-Theirs": "1" } } },
+    },
     settings: {
       "target.url": [`${url}/a`, `${url}/b`], "target.format": ["batch", "batch"], "target.timeoutSeconds": [10, 11], batchSize: [5, 6], maxConcurrency: [5, 6],
       "retryPolicy.delaysSeconds": [[5], [6]], "retryPolicy.pauseOn": [[410], [411]], "retryPolicy.pauseAfterSeconds": [600, 601],
@@ -124,6 +174,7 @@ async function editSubscription(t) {
       Headers: [[addPair("Header", "X-Mine", "1"), { "target.headerNames": ["X-Mine"] }]],
     },
   }), await subscribed("to-location", { name: "hook" }, {
+    removals: { "target.headers": { target: { headers: { "X-Theirs": "1" } } }, "target.url": { target: { url, headers: {} } } },
     settings: { "target.name": ["hook", "hook"], "target.headers.X-Stored": ["1", "2"], maxConcurrency: [5, 6] },
     fields: {
       "Keep the stored headers": [[false, { "target.headerNames": null }]],
@@ -137,10 +188,16 @@ async function editSubscription(t) {
 
 async function editLog(t) {
   const option = (name, ...values) => number(`options.${name}`, ...values)
-  await t.queen("POST", "/configure", { queue: "edited" })
+  const queue = t.project
+  await t.queen("POST", "/configure", { queue })
   return {
-    route: "#/logs/edited", open: (page) => press(page, "Edit options"),
-    read: () => t.queen("GET", "/resources/queues/edited?limit=1"), write: (settings) => t.queen("POST", "/configure", { queue: "edited", ...settings }),
+    route: `#/logs/${queue}`, open: (page) => press(page, "Edit options"),
+    read: () => t.queen("GET", `/resources/queues/${queue}?limit=1`), write: (settings) => t.queen("POST", "/configure", { queue, ...settings }),
+    removals: {
+      namespace: { namespace: "" }, task: { task: "" },
+      ...Object.fromEntries(["delayedProcessing", "windowBuffer", "dedupWindowSeconds", "maxWaitTimeSeconds", "retentionSeconds", "completedRetentionSeconds"]
+        .map((name) => [`options.${name}`, { options: { [name]: 0 } }])),
+    },
     settings: {
       namespace: ["a", "b"], task: ["a", "b"], ...Object.fromEntries(Object.entries({
         leaseTime: [70, 71], retryLimit: [5, 6], delayedProcessing: [1, 2], windowBuffer: [1, 2], dedupWindowSeconds: [60, 61], maxWaitTimeSeconds: [600, 601],
@@ -177,6 +234,7 @@ async function editTopic(t) {
   await t.pubsub("PUT", "/topics/edited", {})
   return {
     ...pubsubResource(t, "topic", "topics", "edited"),
+    removals: nulls("messageRetentionDuration", "labels"),
     settings: { messageRetentionDuration: ["700s", "701s"], ...LABELS },
     fields: { "Message retention (seconds)": seconds("messageRetentionDuration", 702, ["", { messageRetentionDuration: null }, "asks"]), Labels: LABEL_TRIALS },
   }
@@ -189,6 +247,10 @@ async function editSub(t) {
   for (const name of ["pushed", "pulled"]) await t.pubsub("PUT", `/subscriptions/${name}`, { topic: topic("source") })
   return [{
     ...pubsubResource(t, "subscription", "subs", "pushed"),
+    removals: {
+      ...nulls("retryPolicy", "deadLetterPolicy", "labels", "retainAckedMessages"), expirationPolicy: { expirationPolicy: {} },
+      ...Object.fromEntries(["pushEndpoint", "noWrapper", "oidcToken"].map((name) => [`pushConfig.${name}`, { pushConfig: {} }])),
+    },
     settings: {
       "pushConfig.pushEndpoint": [`${url}/a`, `${url}/b`], "pushConfig.oidcToken.serviceAccountEmail": ["a@example.com", "b@example.com"],
       "pushConfig.oidcToken.audience": ["a", "b"], ackDeadlineSeconds: [20, 21], messageRetentionDuration: ["700s", "701s"], "expirationPolicy.ttl": ["90000s", "90001s"],
@@ -220,6 +282,7 @@ async function editSub(t) {
 const editGateLimits = (t) => ({
   route: "#/gates", open: (page) => press(page, "Edit limits…"),
   read: async () => without(await t.api("GET", "/gates/app"), "updatedAt"), write: (settings) => t.api("PATCH", "/gates/app", settings),
+  removals: { maxConcurrencyPerGroup: { maxConcurrencyPerGroup: 0 } },
   settings: { maxConcurrency: [20, 21], maxConcurrencyPerGroup: [2, 3], maxWaiting: [30, 31] },
   fields: { "Max concurrency": number("maxConcurrency", 22), "Max per group": number("maxConcurrencyPerGroup", 4, 0), "Max waiting": number("maxWaiting", 32) },
 })
@@ -252,33 +315,48 @@ async function save(page) {
   }
 }
 
+const writeAll = ({ write, settings }, isChanged) =>
+  write(nested(flat(Object.fromEntries(Object.entries(settings).map(([path, [initial, meanwhile]]) => [path, isChanged(path) ? meanwhile : initial])))))
+
+async function openAnew(t, page, form) {
+  await form.create?.()
+  await form.clear?.()
+  await writeAll(form, () => false)
+  if (form.create || !page.url().endsWith(form.route)) {
+    await t.visit(page, form.route)
+    await page.reload()
+  }
+  await form.open(page)
+  await dialog(page).waitFor()
+}
+
+async function leave(page, seen) {
+  if (seen?.at(-1) !== "saved") await inDialog(page, "Cancel").click()
+  await dialog(page).waitFor({ state: "detached" })
+}
+
 /** Returns the labels of all fields, hidden or not. */
-async function tryFields(t, page, name, { route, open, read, write, settings, fields }) {
-  const writeAll = (choose) => write(nested(flat(Object.fromEntries(Object.entries(settings).map(([path, values]) => [path, choose(path, values)])))))
+async function tryFields(t, page, name, form) {
+  const { route, read, fields } = form
   let labels
   let firstShown
 
-  await t.visit(page, route)
-  await page.reload()
   for (const [label, trials] of Object.entries(fields)) {
     for (const [input, changes, asks] of trials) {
-      const what = `${name}: ${label} = ${typeof input === "function" ? Object.keys(changes) : JSON.stringify(input)}`
-      await writeAll((path, [initial]) => initial)
-      await open(page)
-      await dialog(page).waitFor()
+      const what = `${name} ${route}: ${label} = ${typeof input === "function" ? Object.keys(changes) : JSON.stringify(input)}`
+      await openAnew(t, page, form)
       labels ??= await dialog(page).locator(".field > :is(label, legend)").allTextContents()
       const shown = await dialog(page).locator("input, select").evaluateAll((inputs) => inputs.map(({ value, checked }) => [value, checked]))
       if (!firstShown) await t.shot(page, `${name}-${route.split("/").at(-1)}`)
       firstShown ??= shown
 
-      await writeAll((path, [initial, meanwhile]) => (Object.keys(changes ?? {}).some((changed) => overlaps(path, changed)) ? initial : meanwhile))
+      await writeAll(form, (path) => !writes(changes ?? validTrial(trials)[1], path))
       const before = flat(await read())
       await enter(page, label, input)
       const seen = await save(page)
       t.is([shown, seen, sorted(flat(await read()))],
         [firstShown, [asks, changes ? "saved" : "rejected"].filter(Boolean), sorted(applied(before, changes ?? {}))], what)
-      if (seen.at(-1) !== "saved") await inDialog(page, "Cancel").click()
-      await dialog(page).waitFor({ state: "detached" })
+      await leave(page, seen)
     }
   }
   return labels
@@ -295,34 +373,102 @@ export async function editForms(t) {
   }
 }
 
-// The API adds or removes a whole object while its form is open.
+const CONFLICT = /^Nothing was saved, because a setting has changed since this form opened\. (“.+)\. To change it, open the form again\.$/
 
-export async function wholeObjects(t) {
-  await t.api("POST", "/queues", { name: "jobs", rateLimit: { messages: 5, periodSeconds: 60, burst: 2 } })
-  const path = `/subscriptions/${(await t.api("POST", "/subscriptions", { queueId: "jobs", target: { name: "other" } })).subscription}`
-  await t.pubsub("PUT", "/topics/events", { labels: { team: "a" } })
+// Only if the user wants the same as the colleague may the save succeed.
+
+async function tryConflict(t, page, what, form, label, [input, changes], colleague) {
+  await openAnew(t, page, form)
+  const opened = sorted(flat(await form.read()))
+  await colleague()
+  const theirs = flat(await form.read())
+  const isTheirs = (settings) => JSON.stringify(settings) === JSON.stringify(sorted(theirs))
+  if (isTheirs(opened)) return leave(page)
+
+  await enter(page, label, input)
+  const seen = await save(page)
+  t.ok(CONFLICT.test(seen) || (seen[0] === "saved" && isTheirs(sorted(applied(theirs, changes)))), `${what}: the form says so`, seen)
+  t.is(sorted(flat(await form.read())), sorted(theirs), `${what}: and it stays`)
+  await leave(page, seen)
+}
+
+export async function conflicts(t) {
   const page = await t.inside()
-  const edit = async (route, button, meanwhile, label, input) => {
-    await t.visit(page, route)
-    await page.reload()
-    await press(page, button)
+  for (const [name, prepare] of Object.entries(FORMS)) {
+    for (const form of [await prepare(t)].flat()) {
+      for (const [label, trials] of Object.entries(form.fields)) {
+        const trial = validTrial(trials)
+        const removal = form.removals?.[settingOf(Object.keys(trial[1])[0])]
+        const what = `${name} ${form.route}: ${label}`
+        await tryConflict(t, page, `${what}, changed`, form, label, trial, () => writeAll(form, (path) => writes(trial[1], path)))
+        if (removal) await tryConflict(t, page, `${what}, removed`, form, label, trial, () => form.write(removal))
+      }
+    }
+  }
+}
+
+// What the form says about a conflict, also between different fields.
+
+export async function neighbours(t) {
+  await t.api("POST", "/queues", { name: "jobs" })
+  await t.api("POST", "/queues", { name: "dead" })
+  const page = await t.inside("#/queues/jobs", { viewport: PHONE })
+  const read = async () => without(await t.api("GET", "/queues/jobs"), "counts")
+  const patch = (settings) => t.api("PATCH", "/queues/jobs", settings)
+  const edit = async (initial, meanwhile, inputs) => {
+    await patch(initial)
+    await press(page, "Edit settings")
     await dialog(page).waitFor()
-    await meanwhile()
-    await enter(page, label, input)
-    return save(page)
+    for (const [label, input] of Object.entries(inputs)) await enter(page, label, input)
+    await patch(meanwhile)
+  }
+  const redrivePolicy = { deadLetterQueueId: "dead", maxReceiveCount: 3 }
+
+  for (const [initial, meanwhile, [label, original, input], wanted] of [
+    [{ rateLimit: { messages: 5 } }, { rateLimit: null }, ["Burst", "1", "2"], "“Rate limit” is now empty"],
+    [{ redrivePolicy }, { redrivePolicy: null }, ["Max receive count", "3", "4"], "“Dead-letter queue” is now empty"],
+    [{ redrivePolicy }, { redrivePolicy: { ...redrivePolicy, onExpiry: "delete" } }, ["Max receive count", "3", "4"], "“On expiry” is now Delete"],
+    [{ rateLimit: null }, { rateLimit: { messages: 100, periodSeconds: 60 } }, ["Rate limit", "", "120"], "“Rate limit” is now 100; “Rate period” is now 60"],
+    [{ fairGroups: true }, { fairGroups: false }, ["Max in flight per group (messages)", "0", "2"], "“Fair groups” is now off"],
+    [{ fairGroups: true }, { maxInFlightPerGroup: 3 }, ["Fair groups", true, false], "“Max in flight per group” is now 3"],
+  ]) {
+    const what = `${label} after ${JSON.stringify(meanwhile)}`
+    await edit({ ...initial, delaySeconds: 0 }, meanwhile, { [label]: input, "Delay (seconds)": "9" })
+    const theirs = await read()
+    for (const turn of ["first", "second"]) t.is([CONFLICT.exec(await save(page))?.[1], await read()], [wanted, theirs], `${what}: the ${turn} save only shows the setting`)
+    const { y } = await dialog(page).getByRole("alert").boundingBox()
+    t.ok(y > 0 && y < PHONE.height, `${what}: on the screen`, y)
+    if (input === "120") await t.check(page, "phone", "conflict")
+    await enter(page, label, original)
+    await leave(page, await save(page))
+    t.is(without(await read(), "updatedAt"), without({ ...theirs, delaySeconds: 9 }, "updatedAt"), `${what}: the user's other change can be saved`)
   }
 
-  await edit("#/queues/jobs", "Edit settings", () => t.api("PATCH", "/queues/jobs", { rateLimit: null }), "Rate limit", "7")
-  t.is((await t.api("GET", "/queues/jobs")).rateLimit, { messages: 7, periodSeconds: 60, burst: 2 }, "a removed policy is saved as the form shows it")
+  await edit({ finishedRetentionSeconds: 600 }, {}, { "Keep finished jobs (seconds)": "60" })
+  await inDialog(page, "Save").click()
+  const question = page.getByRole("dialog", { name: "Shorten the retention" })
+  await question.getByLabel("to confirm").fill("jobs")
+  await patch({ finishedRetentionSeconds: 900 })
+  await press(question, "Shorten retention")
+  await dialog(page).getByText("“Keep finished jobs” is now 900").waitFor()
+  t.is((await read()).finishedRetentionSeconds, 900, "a change during the confirmation stays too")
+  await leave(page)
 
-  await edit("#/queues/jobs", "Edit…", () => t.api("PATCH", path, { retryPolicy: { delaysSeconds: [5], pauseOn: [410] } }), "Retry delays", "7")
-  t.is((await t.api("GET", path)).retryPolicy, { delaysSeconds: [7], pauseOn: [410] }, "an added policy keeps what the user has left empty")
+  const path = `/subscriptions/${(await t.api("POST", "/subscriptions", { queueId: "jobs", target: { name: "other" } })).subscription}`
+  await page.reload()
+  await press(page, "Edit…")
+  await enter(page, "Headers", addPair("Header", "X-Mine", "1"))
+  await t.api("PATCH", path, { target: { headers: { Authorization: "x" } } })
+  t.is(CONFLICT.exec(await save(page))?.[1], "“Headers” is now Authorization", "headers are shown by their names")
+  await leave(page)
 
-  await edit("#/topics/events", "Edit settings", () => t.pubsub("PATCH", "/topics/events", { topic: {}, updateMask: "labels" }), "Labels", addPair("Label", "mine", "x"))
-  t.is((await t.pubsub("GET", "/topics/events")).labels, { mine: "x" }, "removed labels do not return")
-
-  const [outcome] = await edit("#/queues/jobs", "Edit…", () => t.api("PATCH", path, { target: { headers: { Authorization: "x" } } }), "Headers", addPair("Header", "X-Mine", "1"))
-  t.is([/added.*Authorization/.test(outcome), (await t.api("GET", path)).target.headerNames], [true, ["Authorization"]], "headers that the user has not seen are not replaced")
+  await t.visit(page, "#/gates")
+  await press(page, "Pause…")
+  await t.api("POST", "/gates/app/pause", {})
+  await inDialog(page, "Pause gate").click()
+  await dialog(page).getByText("Nothing was changed, because app is already paused until it is resumed.").waitFor()
+  await checkWidths(t, page, "pause")
+  t.is((await t.api("GET", "/gates/app")).pausedUntil ?? null, null, "a colleague's open-ended pause is not shortened")
 }
 
 // A form that the user leaves as it is shows the server's defaults.

@@ -13,7 +13,7 @@ async function open(t, page, route, button, scope = page) {
   await dialog(page).waitFor()
 }
 
-async function checkWidths(t, page, what) {
+export async function checkWidths(t, page, what) {
   for (const viewport of [PHONE, DESKTOP]) {
     await page.setViewportSize(viewport)
     await t.check(page, viewport.width, what)
