@@ -10,6 +10,7 @@ local Sub, Topic = require('pubsub.sub'), require('pubsub.topic')
 local Policy, Waiting = require('push.policy'), require('problems.waiting')
 local LastRun, Retries = require('schedules.last_run'), require('problems.retries')
 local Places, Report = require('keyed.places'), require('lib.report')
+local DeadLetterTopic = require('problems.dead_letter_topic')
 local call, try, floor = redis.call, redis.pcall, math.floor
 
 local WINDOW = 300              -- seconds of history that describe the present
@@ -202,6 +203,7 @@ function Facts.read(plan, queue, subscription)
     queue.last_dropped = tonumber(dropped_at) or 0
     queue.last_unrecorded = tonumber(unrecorded_at) or 0
     queue.is_subscription = plan.sub
+    queue.dead_letter_topic = plan.sub and ask(DeadLetterTopic.inspect, plan)
     queue.last_forwarded = tonumber(forwarded_at) or 0
     queue.sources = queue.sources
                     or tonumber(try('HGET', Keys.sources(plan.root), plan.q)) or 0

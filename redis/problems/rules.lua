@@ -273,6 +273,43 @@ local function messages_dropped(queue)
 end
 
 
+-- The message names no other subscription, because the key may not be allowed to see it.
+local function dead_letter_loop(queue)
+    local topic = queue.dead_letter_topic
+
+    if topic and topic.is_loop then
+        return format(topic.name == queue.topic and 'Its dead-letter topic "%s" is its own topic.'
+                      or 'Dead letters can return from its dead-letter topic "%s" to its own topic.',
+                      topic.name)
+               .. ' A message that keeps failing is copied to all subscriptions again and again.',
+               'Choose a dead-letter topic whose subscriptions do not dead-letter back.'
+    end
+end
+
+
+local function dead_letter_topic_deleted(queue)
+    local topic = queue.dead_letter_topic
+
+    if topic and topic.is_deleted then
+        return format('Its dead-letter topic "%s" was deleted, so failing messages are '
+                      .. 'redelivered until they expire.', topic.name),
+               'Create that topic again and subscribe to it, or choose another dead-letter topic.'
+    end
+end
+
+
+local function dead_letters_not_kept(queue, found)
+    local topic = queue.dead_letter_topic
+
+    if topic and topic.keeps_nothing and not found.messages_dropped then
+        return format('Its dead-letter topic "%s" has no subscription or retention, so dead '
+                      .. 'letters will be dropped.', topic.name),
+               'Subscribe to that topic. If its subscription is rarely pulled, turn off that '
+               .. "subscription's expiration."
+    end
+end
+
+
 local function paused(queue)
     if queue.is_paused then
         return 'No message is delivered until you resume the queue.',
@@ -437,6 +474,9 @@ Rules.LIST = {
     { 'paused', 'Paused', WARNING, paused },
     { 'subscription_paused', 'Paused (subscription)', WARNING, subscription_paused,
       'push' },
+    { 'dead_letter_loop', 'Dead-letter loop', WARNING, dead_letter_loop },
+    { 'dead_letter_topic_deleted', 'Dead-letter topic is deleted', WARNING,
+      dead_letter_topic_deleted },
     { 'dead_letters', 'Dead letters', WARNING, dead_letters },
     { 'no_workers', 'No workers', WARNING, no_workers, 'backlog' },
     { 'no_handler', 'No handler', WARNING, no_handler },
@@ -448,6 +488,7 @@ Rules.LIST = {
     { 'expired', 'Expired messages', WARNING, expired, 'backlog' },
     { 'reports_dropped', 'Reports are dropped', WARNING, reports_dropped, 'push' },
     { 'results_dropped', 'Results are dropped', WARNING, results_dropped },
+    { 'dead_letters_not_kept', 'Dead letters are not kept', WARNING, dead_letters_not_kept },
     { 'retrying', 'Retrying', INFO, retrying },
     { 'rate_limited', 'Rate limited', INFO, rate_limited },
 }

@@ -171,9 +171,15 @@ $pubsub->sub('nacks', 'events', deadLetterPolicy => { deadLetterTopic => 'dead' 
 $pubsub->publish('events', 'x');
 $pubsub->modify('nacks', 0, $pubsub->pull('nacks', 1)) for 1 .. 5;
 
-all_report('seven faults',
+$pubsub->topic($_) for qw/looping gone unread/;
+$pubsub->sub("to-$_", 'looping', deadLetterPolicy => { deadLetterTopic => $_ }) for qw/looping gone unread/;
+$pubsub->delete('topics', 'gone');
+
+all_report('the faults',
            [ 'p inbox signatures_rejected', 'tiny large project_full', 'p site application_failing',
              'p nacks messages_dropped', 'p stopped old_backlog', 'p pushed deliveries_failing',
+             'p to-looping dead_letter_loop', 'p to-gone dead_letter_topic_deleted',
+             'p to-unread dead_letters_not_kept',
              'p stopped no_workers', 'p failing jobs_failing' ], 'tiny - QueuesProjectMemoryHigh');
 like($cli->run('doctor')->{out}, qr{^error: project_full\n  "o/tiny"}m, 'doctor names the project');
 
@@ -190,6 +196,9 @@ work($failing, 2);
 $large->post('/purge');
 wait_for { $large->post('/messages', { messages => [ { body => 'x' } ] })->{status} == 201 };
 work($large, 10);
+$pubsub->topic('gone');
+$pubsub->sub("from-$_", $_) for qw/dead gone unread/;
+$pubsub->delete('subscriptions', 'to-looping');
 
 all_report('after the fixes', []);
 unlike($cli->run('doctor')->{out}, qr/project_full/, 'doctor agrees');
