@@ -80,6 +80,23 @@ $c->ok(qw/topics create/, 'a+b%41.~');
 is($c->ok(qw/topics list --names/)->{out}, "a+b%41.~\norders\n", 'odd names');
 $c->ok(qw/topics delete -y/, 'a+b%41.~');
 
+# full names
+
+my %full = map { $_ => "projects/shop/$_/full" } qw/topics subscriptions snapshots/;
+
+$c->ok(@$_) for [qw/topics create/, $full{topics}], [qw/topics subscribe/, @full{qw/topics subscriptions/}],
+    [qw/snapshots create/, @full{qw/subscriptions snapshots/}], [qw/topics publish/, @full{qw/topics topics/}],
+    [qw/subs seek -y/, $full{subscriptions}, '--snapshot', $full{snapshots}];
+is($c->ok(qw/subs get full --json/)->{json}[0]{topic}, $full{topics}, 'full names');
+like($c->ok(qw/subs pull full/)->{out}, qr/\Q$full{topics}/, 'data is not a name');
+
+for my $name ('projects/other/topics/full', $full{subscriptions}, 'projects/shop/topics/') {
+    $r = $c->run(qw/topics delete -y/, $name);
+    like("$r->{status} $r->{err}", qr{\A2 .*\Q$name\E is not a topic of the project acme/shop}, $name);
+}
+
+$c->ok($_, qw/delete full -y/) for qw/snapshots subs topics/;
+
 # pages
 
 $p->topic(sprintf 'many-%03d', $_) for 1 .. 101;
@@ -94,7 +111,7 @@ is($c->ok(qw/topics subscriptions orders --json/)->{out},
 
 # subscribe: as the server keeps it
 
-$p->topic('failed');
+$p->topic('failed', messageRetentionDuration => '600s');
 $r = $c->ok(qw/topics subscribe orders all --ack-deadline 1m --retention 1d
                --retain-acked on --expiration 2d --ordering --filter/,
             'attributes.a = "b"', qw/--dead-letter-topic failed
@@ -113,6 +130,7 @@ Filter           attributes.a = "b"
 Dead letters     to failed after 7 deliveries
 Backoff          5s to 2m
 Labels           a=b
+Health           healthy
 END_OF_SHOW
 
 is($c->ok(qw/subs get all --json/)->{out}, body(qw/subscriptions all/),

@@ -95,6 +95,11 @@ void queuectl_range_restate(queuectl_t *q, queuectl_buf_t *message);
 int queuectl_http_blamed(queuectl_answer_t *a, queuectl_buf_t *field);
 
 
+/* queuectl_full_names.c: rewrites the command's arguments and flags */
+
+queuectl_exit_e queuectl_full_names_shorten(queuectl_t *q);
+
+
 /* queuectl_path.c: /v1/organizations/ORG/projects/PROJECT and what follows */
 
 void queuectl_path(queuectl_t *q, queuectl_buf_t *path, const char *kind,

@@ -143,6 +143,7 @@ queuectl_main_run(queuectl_t *q)
         }
 
         rc = queuectl_identify(q);
+        rc = rc ? rc : queuectl_full_names_shorten(q);
 
         if (rc != QUEUECTL_OK) {
             return rc;

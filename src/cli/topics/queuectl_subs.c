@@ -119,7 +119,9 @@ queuectl_subs_members(queuectl_t *q, queuectl_buf_t *body,
         return queuectl_usage(q, "the name is not UTF-8");
     }
 
-    rc = queuectl_subs_push(q, queuectl_text(q, "push-endpoint"), body);
+    rc = queuectl_subs_reject_loop(q, q->arguments[0]);
+    rc = rc ? rc : queuectl_subs_push(q, queuectl_text(q, "push-endpoint"),
+                                      body);
 
     return rc ? rc : queuectl_subs_settings(q, body, mask);
 }
@@ -129,6 +131,8 @@ static queuectl_exit_e
 queuectl_subs_changes(queuectl_t *q, queuectl_buf_t *body, queuectl_buf_t *mask)
 {
     queuectl_exit_e  rc = queuectl_subs_settings(q, body, mask);
+
+    rc = rc ? rc : queuectl_subs_reject_updated_loop(q);
 
     return rc ? rc : queuectl_subs_retention_confirm(q);
 }

@@ -25,7 +25,7 @@
     { "exactly-once", 0, QUEUECTL_TEXT, "on|off",                             \
       "Exactly-once delivery: reject late acks (default: off)" },             \
     { "dead-letter-topic", 0, QUEUECTL_TEXT, "TOPIC",                         \
-      "Destination for messages that keep failing" },                         \
+      "Another topic, for messages that keep failing" },                      \
     { "max-delivery-attempts", 0, QUEUECTL_NUMBER, "N",                       \
       "Deliveries before dead-lettering, 5-100 (default: 5)" },               \
     { "min-backoff", 0, QUEUECTL_SECONDS, "TIME",                             \

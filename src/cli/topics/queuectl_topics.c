@@ -54,7 +54,8 @@ const queuectl_command_t  queuectl_topics_commands[] = {
     { "topics", "delete", "TOPIC", 1, 1, QUEUECTL_API,
       "Delete a topic",
       "Its subscriptions keep their messages but receive no new ones. Asks\n"
-      "for confirmation unless you pass --yes.\n",
+      "for confirmation unless you pass --yes. Warns if it is the dead-letter\n"
+      "topic of a subscription.\n",
       queuectl_yes_flags, queuectl_topics_delete },
 
     { "topics", "subscriptions", "TOPIC", 1, 1, QUEUECTL_API,

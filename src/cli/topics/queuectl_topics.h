@@ -81,6 +81,18 @@ queuectl_exit_e queuectl_topics_labels(queuectl_t *q, queuectl_buf_t *body,
     queuectl_buf_t *mask);
 
 
+/* queuectl_topics_dead_letters.c */
+
+/* fails if --dead-letter-topic is this topic, or the first argument's topic */
+
+queuectl_exit_e queuectl_subs_reject_loop(queuectl_t *q, const char *topic);
+queuectl_exit_e queuectl_subs_reject_updated_loop(queuectl_t *q);
+
+/* names the subscriptions whose dead-letter topic is the first argument */
+
+void queuectl_topics_warn_of_sources(queuectl_t *q);
+
+
 /* queuectl_topics_retention.c: for an update of the first argument */
 
 queuectl_exit_e queuectl_topics_retention_confirm(queuectl_t *q);

@@ -63,7 +63,7 @@ queuectl_topics_shown(queuectl_t *q, const queuectl_topics_kind_t *kind,
     queuectl_table_init(&table, NULL, 2);
     kind->show(&table, item);
 
-    if (queuectl_topics_is_push(item)
+    if (queuectl_topics_is_push(item) || queuectl_given(q, "dead-letter-topic")
         || (kind == &queuectl_topics_subs
             && q->command->run == queuectl_topics_get))
     {
@@ -253,6 +253,10 @@ queuectl_topics_delete(queuectl_t *q)
 
     queuectl_exit_e     rc;
     queuectl_request_t  r = { .method = "DELETE", .pubsub = 1 };
+
+    if (kind == &queuectl_topics_topics) {
+        queuectl_topics_warn_of_sources(q);
+    }
 
     r.kind = kind->kind;
     rc = queuectl_confirm(q, "Delete %s %s in %s%s?", kind->singular,
