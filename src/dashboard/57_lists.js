@@ -4,7 +4,7 @@
 //   one, many   what it is of, in words; many names it
 //   search      what its field looks for
 //   exact       blanks belong to its names
-//   href        the page of a name
+//   href        the page of a name; throws if it has none
 //   none        what one is, where there is none yet
 //   notFound    (text, next): why no name is shown, if it is for the text
 //   first       a button that makes the first one; may be missing
@@ -141,7 +141,11 @@ function listRefused(kind, error, list) {
     class: "tools again", novalidate: true, onsubmit: (event) => {
       event.preventDefault()
       const text = textOf(kind, name)
-      if (text) location.hash = kind.href(text)
+      try {
+        if (text) location.hash = kind.href(text)
+      } catch (rejection) {
+        name.node.field.wrong(inWords(rejection))
+      }
     },
   }, h("div", { class: "search" }, name.node), h("button", { type: "submit" }, "Open"))]
 }

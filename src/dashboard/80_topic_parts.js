@@ -11,6 +11,20 @@ const snapshotAt = (id) => `/snapshots/${encodeURIComponent(id)}`
 const fullName = (kind, id) => `projects/${session.project}/${kind}/${id}`
 const idOf = (name) => name.slice(name.lastIndexOf("/") + 1)
 
+/**
+ * The id in a name that a user has typed, or pasted from "Copy name".
+ * @param {"topic" | "subscription" | "snapshot"} kind
+ * @param {string} text
+ * @param {string} [fieldName] where an error is shown
+ */
+function typedId(kind, text, fieldName = "name") {
+  const [, project, collection, id] = /^projects\/([^/]+)\/([^/]+)\/([^/]+)$/.exec(text) ?? []
+  if (!id) return text
+  if (collection !== `${kind}s`) throw invalid(fieldName, `This is not a ${kind} name. Enter NAME or ${fullName(`${kind}s`, "NAME")}.`)
+  if (project !== session.project) throw invalid(fieldName, `This ${kind} is in the project “${project}”. Enter a ${kind} of the project “${session.project}”.`)
+  return id
+}
+
 const topicHref = (id) => `#/topics/${encodeURIComponent(id)}`
 const subHref = (id) => `#/subs/${encodeURIComponent(id)}`
 const topicName = (name) => (name === DELETED ? "(deleted topic)" : idOf(name))
@@ -59,14 +73,14 @@ function subBadges(sub) {
 // of what is new
 
 const nameField = () => field("name", "Name", {
-  wide: true, maxlength: 255, hint: "3 to 255 letters, digits and “-”, “_”, “.”, “~”, “+”, “%”, starting with a letter. Cannot be changed later.",
+  wide: true, hint: "3 to 255 letters, digits and “-”, “_”, “.”, “~”, “+”, “%”, starting with a letter. Cannot be changed later.",
 })
 
 // an empty name would be another path
 
-function nameIn(name) {
+function nameIn(kind, name) {
   if (name.text === "") throw invalid("name", "Enter a name.")
-  return name.text
+  return typedId(kind, name.text)
 }
 
 const labelsField = (labels) => pairsField("labels", "Label", "Up to 64 labels. Use lowercase letters, digits, “_” and “-”.", labels)

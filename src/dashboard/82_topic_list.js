@@ -8,7 +8,7 @@ const noneHas = (text, next) => `No name ${next ? "searched so far " : ""}contai
 
 const TOPICS = {
   title: "Topics", at: "#/topics", one: "topic", many: "topics", search: "Search by name", notFound: noneHas, show: (list) => showResources(TOPICS, list),
-  href: topicHref,
+  href: (text) => topicHref(typedId("topic", text)),
   caption: "Topics and their subscription counts",
   heads: [["Name"], ["Subscriptions", "n"], ["Message retention", "n"], ["Labels"]],
   row: topicRow,
@@ -21,7 +21,7 @@ const SUB_HEADS = countsHeads(SUB_COUNTS)
 
 const SUBS = {
   title: "Subscriptions", at: "#/subs", one: "subscription", many: "subscriptions", search: "Search by name", notFound: noneHas,
-  show: (list) => showResources(SUBS, list), href: subHref,
+  show: (list) => showResources(SUBS, list), href: (text) => subHref(typedId("subscription", text)),
   caption: "Subscriptions with current counts and recent rates",
   heads: SUB_HEADS,
   row: (sub) => subRow(idOf(sub.name), sub),
@@ -53,7 +53,8 @@ function showResources(kind, list) {
 // The API has pages in the order of names and does not look for any: that is done here,
 // over some thousand of them at a time.
 
-async function walked({ many }, { text, from }) {
+async function walked({ one, many }, { text: typed, from }) {
+  const text = typedId(one, typed)
   let token = from[from.length - 1]
   const items = []
   for (let i = 0; i < WALKED && items.length < (text ? PAGE : 1); i++) {

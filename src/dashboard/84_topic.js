@@ -112,7 +112,7 @@ function createTopic() {
   askIn({
     title: "Create a topic", action: "Create topic", inside: fields.nodes, isIdempotent: true,
     async submit() {
-      const id = nameIn(fields.name)
+      const id = nameIn("topic", fields.name)
       await pubsub("PUT", topicAt(id), fields.values())
       say(`Topic ${id} created.`)
       location.hash = topicHref(id)
@@ -120,16 +120,42 @@ function createTopic() {
   })
 }
 
+const NAMED_SOURCES = 10
+
+/**
+ * Names the subscriptions that a topic's deletion would leave without a dead-letter topic, or returns "".
+ * @param {string} id
+ */
+async function deadLetterCaution(id) {
+  const sources = []
+  const query = new URLSearchParams({ pageSize: "1000" })
+  try {
+    do {
+      const { subscriptions = [], nextPageToken = "" } = await pubsub("GET", `/subscriptions?${query}`)
+      for (const { name, detached, deadLetterPolicy } of subscriptions) {
+        if (!detached && deadLetterPolicy?.deadLetterTopic === fullName("topics", id)) sources.push(idOf(name))
+      }
+      query.set("pageToken", nextPageToken)
+    } while (query.get("pageToken"))
+  } catch (error) {
+    return `Could not check whether this is a subscription's dead-letter topic. ${inWords(error)}`
+  }
+  const rest = sources.length - NAMED_SOURCES
+  return sources.length === 0 ? ""
+    : `This is the dead-letter topic of ${plural(sources.length, "subscription")}: ${sources.slice(0, NAMED_SOURCES).join(", ")}`
+      + `${rest > 0 ? ` and ${count(rest)} more` : ""}. Without it, failing messages are redelivered until they expire.`
+}
+
 function deleteTopic({ id }) {
-  confirmByName({
-    title: `Delete ${id}?`, name: id, action: "Delete topic",
+  return openAfter(() => deadLetterCaution(id), (caution) => confirmByName({
+    title: `Delete ${id}?`, name: id, action: "Delete topic", caution,
     warning: "The topic's subscriptions keep their backlog but receive no new messages, even if you recreate the topic. This cannot be undone.",
     async submit() {
       await pubsub("DELETE", topicAt(id))
       say(`Topic ${id} deleted.`)
       location.hash = "#/topics"
     },
-  })
+  }))
 }
 
 // bytes of UTF-8 in base64, some thousand at a time, as so many may be arguments

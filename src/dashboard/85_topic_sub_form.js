@@ -82,22 +82,27 @@ function retryFields(policy) {
   return { nodes: [least.node, most.node], value }
 }
 
-function deadFields(policy, names) {
+function deadFields(policy, names, ownTopic) {
+  const stored = policy ? idOf(policy.deadLetterTopic) : ""
   const topic = field("deadLetterPolicy.deadLetterTopic", "Dead-letter topic", {
-    list: names, value: policy ? idOf(policy.deadLetterTopic) : "", hint: "Optional. An existing topic in this project. If it has no subscription or retention, dead letters are dropped.",
+    list: names.filter((name) => name !== ownTopic), value: stored, hint: "Optional. Another topic in this project. If it has no subscription or retention, dead letters are dropped.",
   })
   const attempts = field("deadLetterPolicy.maxDeliveryAttempts", "Max delivery attempts", {
     type: "number", value: String(policy?.maxDeliveryAttempts ?? 5), hint: "5 to 100.",
   })
   revealWith(topic, attempts)
-  const value = () => topic.text
-    ? { deadLetterTopic: policy?.deadLetterTopic && idOf(policy.deadLetterTopic) === topic.text ? policy.deadLetterTopic
-        : fullName("topics", topic.text), maxDeliveryAttempts: nonZero(attempts, "5 to 100") }
-    : undefined
+  const value = () => {
+    if (!topic.text) return undefined
+    const { name } = topic.node.field
+    const id = typedId("topic", topic.text, name)
+    // The API accepts a loop, and a stored one must not block other changes.
+    if (id === ownTopic && id !== stored) throw invalid(name, "This is the subscription's own topic, so a failing message would be published to it again and again. Choose another topic.")
+    return { deadLetterTopic: fullName("topics", id), maxDeliveryAttempts: nonZero(attempts, "5 to 100") }
+  }
   return { node: h("fieldset", { class: "stack" }, h("legend", {}, "Dead letters"), h("div", { class: "fields" }, topic.node, attempts.node)), value }
 }
 
-async function subFields(sub) {
+async function subFields(sub, ownTopic = idOf(sub.topic)) {
   const names = await topicNames()
   const identity = !sub && subIdentity()
   const push = pushFields(sub?.pushConfig ?? {})
@@ -117,7 +122,7 @@ async function subFields(sub) {
     type: "checkbox", wide: true, value: sub?.enableExactlyOnceDelivery === true, hint: "Late acknowledgements return an error. Pull subscriptions only.",
   })
   const retry = retryFields(sub?.retryPolicy)
-  const dead = deadFields(sub?.deadLetterPolicy, names)
+  const dead = deadFields(sub?.deadLetterPolicy, names, ownTopic)
   const labels = labelsField(sub?.labels)
 
   return {
@@ -139,10 +144,10 @@ async function subFields(sub) {
 }
 
 function createSub(page) {
-  return openAfter(() => subFields(null), (fields) => askIn({
+  return openAfter(() => subFields(null, page.id), (fields) => askIn({
     title: `Subscribe to ${page.id}`, action: "Subscribe", inside: fields.nodes, isIdempotent: true,
     async submit() {
-      const id = nameIn(fields.name)
+      const id = nameIn("subscription", fields.name)
       await pubsub("PUT", subscriptionAt(id), { topic: fullName("topics", page.id), ...fields.values() })
       say(`Subscription ${id} created.`)
       page.again()

@@ -122,8 +122,9 @@ function makeSnapshot(page, done) {
     title: `Create a snapshot of ${page.id}`, action: "Create snapshot", isIdempotent: true,
     inside: [h("p", {}, "The snapshot retains all unacknowledged messages, and all messages published later, for up to 7 days."), name.node],
     async submit() {
-      await pubsub("PUT", snapshotAt(nameIn(name)), { subscription: page.sub.name })
-      say(`Snapshot ${name.text} created.`)
+      const id = nameIn("snapshot", name)
+      await pubsub("PUT", snapshotAt(id), { subscription: page.sub.name })
+      say(`Snapshot ${id} created.`)
       await done()
     },
   })
