@@ -11,14 +11,16 @@ async function subPage(id) {
   const head = h("div", { class: "head" })
   const health = new HealthPanel()
   const overview = h("section", { class: "card", "aria-label": "Counts" })
-  const summary = h("div", { class: "stack" }, health.node, overview)
   const charts = h("section", { class: "charts", "aria-label": `Last ${MINUTES} minutes` })
   const settings = h("div", {})
   const delivery = h("div", { class: "delivery" })
   const messages = h("div", {})
   const snapshots = h("div", {})
+  // One refresh draws all of these, so it runs while any of them is on the screen.
+  const sections = h("div", { class: "stack" }, health.node, overview, charts,
+    h("div", { class: "halves" }, h("div", {}, delivery, messages), h("div", { class: "stack" }, settings, snapshots)))
 
-  page.again = () => watchAgain(summary)
+  page.again = () => watchAgain(sections)
   page.changed = (sub) => {                // only then it is drawn anew: somebody may have the focus in it
     if (JSON.stringify(sub) === JSON.stringify(page.sub)) return
     const before = page.sub
@@ -40,9 +42,8 @@ async function subPage(id) {
     showCharts(charts, [ratesChart(samples), depthChart(samples, SUB_DEPTHS)])
   }
   see(first)
-  show(id, head, h("div", { class: "stack" }, summary, charts,
-    h("div", { class: "halves" }, h("div", {}, delivery, messages), h("div", { class: "stack" }, settings, snapshots))))
-  watch(summary, async () => see(await readLatest(() => page.sub, read)), (error) => {
+  show(id, head, sections)
+  watch(sections, async () => see(await readLatest(() => page.sub, read)), (error) => {
     if (!error.passing) health.show([])
     toldIn(overview, "subscription")(error)
   })

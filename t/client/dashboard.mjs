@@ -12,7 +12,7 @@ import { availableParallelism } from "node:os"
 import { backlog } from "./dashboard/backlog.mjs"
 import { Browser } from "./dashboard/browser.mjs"
 import { bulk, large, scheduled, vectors, workers } from "./dashboard/bulk.mjs"
-import { deadLetterTopics, fullNames } from "./dashboard/topic_checks.mjs"
+import { deadLetterTopics, fullNames, scrolledSubscription } from "./dashboard/topic_checks.mjs"
 import { deduplication, jobKeys } from "./dashboard/deduplication.mjs"
 import { fairGroups } from "./dashboard/fair_groups.mjs"
 import { gates } from "./dashboard/gates.mjs"
@@ -52,7 +52,7 @@ try {
   const only = process.env.ONLY?.split(",")
   const all = Object.entries({ story, reading, keyboard, moves, rights, unchecked, prefix, kinds, names, late, logs, logsReadable, topics, topicsReadable, pushes, targets, policies, policyWarning, queueRate, sampling, sqs, deduplication, jobKeys, readable, triage, selection, binary, attention, vectors, bulk, workers, large, scheduled,
     twoCauses, waiting, allFailed, allStates, queuePolicy, pause, fairGroups, schedules, replay, backlog, history,
-    deadLetterTopics, fullNames,
+    deadLetterTopics, fullNames, scrolledSubscription,
     problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates, staleRefresh, outages, jobOptions, finished, projectSchedules,
     packages, namedJobs, jobSummaries, unfinished })
   const wanted = all.filter(([name]) => !only || only.includes(name))

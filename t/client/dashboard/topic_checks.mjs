@@ -1,6 +1,6 @@
 // Pub/Sub: dead-letter topics that loop or are deleted, pasted names, and a page that is scrolled down.
 
-import { VIEWS, dialog, inDialog, within } from "./browser.mjs"
+import { VIEWS, dialog, eventually, inDialog, within } from "./browser.mjs"
 
 const DESK_AND_PHONE = VIEWS.filter(([name]) => name !== "dark")
 
@@ -139,4 +139,26 @@ export async function fullNames(t) {
   await input.press("Enter")
   await limited.waitForURL(/#\/subs\/billing$/)
   t.ok(true, "opening by name")
+}
+
+export async function scrolledSubscription(t) {
+  const endpoint = Object.assign(await t.endpoint(), { status: 500 })
+  await t.pubsub("PUT", "/topics/orders", {})
+  await t.pubsub("PUT", "/subscriptions/hook", { topic: topicName(t, "orders"), pushConfig: { pushEndpoint: endpoint.url },
+    retryPolicy: { minimumBackoff: "1s", maximumBackoff: "1s" } })
+  await t.pubsub("POST", "/topics/orders:publish", { messages: [{ data: "eA==" }] })
+  await eventually(async () => (await t.pubsub("GET", "/subscriptions/hook:counts")).pushStatus.health === "failing")
+
+  const page = await t.inside("#/subs/hook", VIEWS.find(([name]) => name === "phone")[1])
+  const card = within(page, "Push delivery")
+  await card.getByText("Failing", { exact: true }).waitFor()
+  await page.locator(".delivery").evaluate((node) => node.scrollIntoView())
+  t.ok(await within(page, "Counts").evaluate((node) => node.getBoundingClientRect().bottom < -100), "the summary is off the screen")
+  await page.evaluate(() => new Promise((done) => { requestAnimationFrame(() => requestAnimationFrame(done)) }))
+
+  endpoint.status = 200
+  t.ok(await t.until(page, card.getByText("Healthy", { exact: true })), "the card shows the recovery")
+  await t.pubsub("PATCH", "/subscriptions/hook", { subscription: { ackDeadlineSeconds: 120 }, updateMask: "ackDeadlineSeconds" })
+  t.ok(await t.until(page, within(page, "Settings").getByText("2 min")), "the settings refresh too")
+  await t.check(page, "phone", "recovered")
 }
