@@ -257,12 +257,31 @@ function LogDead.log_purge_dead(root, args)
 end
 
 
--- log_delete_dead: removes the dead letters of a message.
+-- Returns the row numbers of a message, oldest first; only args.row unless that
+-- is 0.
+local function chosen_rows(log, args)
+    local numbers = log and Log.numbers_of(log.p.row_of, args.partition,
+                                           args.transaction_id) or {}
+
+    if (args.row or 0) == 0 then
+        return numbers
+    end
+
+    for _, number in ipairs(numbers) do
+        if tonumber(number) == args.row then
+            return { number }
+        end
+    end
+
+    return {}
+end
+
+
+-- log_delete_dead: removes the dead letters of a message, or one of them.
 -- Cost: O(rows * log).
 function LogDead.log_delete_dead(root, args)
     local t = Log.by_id(Log.call(root), args.log_id)
-    local numbers = t and Log.numbers_of(t.p.row_of, args.partition,
-                                         args.transaction_id) or {}
+    local numbers = chosen_rows(t, args)
     local rows = LogDead.dead_rows(t, { unpack(numbers, 1, PAGE) }, 0)
 
     LogDead.drop_rows(t, rows)
@@ -272,7 +291,7 @@ end
 
 
 -- log_retry_dead: pushes the newest dead letter of a message anew, to the end
--- of its lane, and removes it.
+-- of its lane, and removes it.  row chooses another one.
 -- If new_transaction_id was pushed before, the reply describes that message.
 -- Errors: NOMESSAGE.
 -- Cost: O(log).
@@ -285,8 +304,7 @@ function LogDead.log_retry_dead(root, args)
         LogRepair.repair(t)
     end
 
-    local numbers = t and Log.numbers_of(t.p.row_of, args.partition,
-                                         args.transaction_id) or {}
+    local numbers = chosen_rows(t, args)
     local row = numbers[1] and LogDead.dead_rows(t, { numbers[#numbers] }, 0)[1]
 
     if not row then

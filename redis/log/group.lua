@@ -11,6 +11,7 @@ local PAGE = 100            -- rows of a call
 local LANES = 1000          -- lanes of a call
 local LOOK = 10             -- lanes in which the oldest message is looked for
 local SEARCHES = 20         -- most partitions that a call searches by time
+local COUNTED = 2000        -- most partitions whose lag a call adds up
 
 
 -- How many messages of a queue a group has not consumed.  With those of before
@@ -98,7 +99,70 @@ local function lanes_behind(t, g, count)
 end
 
 
--- Appends the 11 elements of a group on a queue.
+-- Returns the cursor that a pop would create in a partition, if that has
+-- messages for the group.  Once the call's searches by time are used up, it is
+-- at the head, and the second result is true.
+local function implied_cursor(log, group, partition, work)
+    local first, is_estimate = partition.head, false
+
+    if group.mode == 't' and partition.last < group.from then
+        return
+    elseif group.mode == 't' and partition.created < group.from then
+        is_estimate = work.searched >= Lib.BYTES
+
+        if not is_estimate then
+            local found, cost = Lane.since(log.p, partition, group.from)
+
+            first, work.searched = found, work.searched + (cost or 0)
+        end
+    end
+
+    if first and first < partition.next then
+        return { committed = first - 1, seg = first, lease = '', expiry = 0,
+                 consumed = 0 }, is_estimate
+    end
+end
+
+
+-- Returns in how many partitions a group lags, and by how many messages; or
+-- nothing if that is too much work.  At most count partitions can lag.
+local function count_lag(log, group, count, work)
+    local partitions, lag = 0, 0
+
+    if work.counted + count > COUNTED then
+        return
+    end
+
+    work.counted = work.counted + count
+
+    for _, entry in ipairs(lanes_behind(log, group, count)) do
+        local partition, cursor, is_estimate = entry.lane, entry.cur, false
+
+        if not cursor then
+            cursor, is_estimate = implied_cursor(log, group, partition, work)
+        end
+
+        if is_estimate then
+            return
+        end
+
+        local first = cursor and max(cursor.committed + 1, partition.head)
+
+        if first and first < partition.next then
+            partitions, lag = partitions + 1, lag + partition.next - first
+        end
+    end
+
+    return partitions, lag
+end
+
+
+local function new_work()
+    return { bytes = 0, searched = 0, counted = 0 }
+end
+
+
+-- Appends the 12 elements of a group on a queue.
 local function tell_group(out, t, g, b)
     local lanes, lag, oldest = 0, 0, nil
     local cursors = call('HLEN', g.cursors)
@@ -118,13 +182,14 @@ local function tell_group(out, t, g, b)
     if ready > LOOK
        or (new > LOOK and not (cursors == 0 and g.from > t.c.now))
     then
-        lanes = min(ready + new, call('HLEN', t.p.records))
-        lag = Group.lag(t, g)
+        lanes, lag = count_lag(t, g, ready + new, b)
+        lanes = lanes or min(ready + new, call('HLEN', t.p.records))
+        lag = lag or Group.lag(t, g)
     end
 
     Lib.append(out, g.name, t.p.name, t.p.q, g.mode, Lib.text(g.from), g.ct,
                cursors, lanes, Lib.text(lag), oldest and Lib.text(oldest) or '',
-               Lib.text(g.consumed))
+               Lib.text(g.consumed), Lib.text(Lane.total_consumed(t, g)))
 end
 
 
@@ -205,12 +270,12 @@ end
 -- log_groups: the groups of a project, on each queue, or those of one queue.
 -- after is the group and queue of the last row, separated by a line feed.  At
 -- most 100 rows.  oldest is the timestamp of the first unconsumed message,
--- consumed that of the last commit.  Beyond 20 partitions, lagging_partitions
--- is an upper bound and lag comes from Group.lag().
+-- consumed that of the last commit.  Beyond 2,000 partitions in a call,
+-- lagging_partitions is an upper bound and lag comes from Group.lag().
 -- Cost: O(limit * log); of one queue O(its groups) besides.
 function Group.log_groups(root, args)
     local c, limit, name = Log.call(root), min(args.limit, PAGE), args.names[1]
-    local out, b, n = { 0 }, { bytes = 0 }, 0
+    local out, b, n = { 0 }, new_work(), 0
 
     local function tell(t, g)
         if n == limit then
@@ -254,33 +319,56 @@ local function tell_lane(out, t, g, one, b)
 end
 
 
--- log_group: a group on its queues, the first 100 of them, with lanes that it
--- has a cursor on, 1,000 in all.
+-- Returns the numbers of up to count partitions, in order.  Those in which the
+-- group may lag are chosen first, then others with its cursors.
+local function select_partitions(log, group, count)
+    if count == 0 then
+        return {}
+    end
+
+    -- leased partitions have the highest scores
+    local numbers = call('ZRANGE', group.ready, '0', Lib.text(count - 1), 'REV')
+
+    Lib.extend(numbers, call('ZRANGEBYSCORE', log.p.noted,
+                             '(' .. Lib.text(group.seen), '+inf',
+                             'LIMIT', '0', Lib.text(count)))
+    Lib.extend(numbers, Lib.names(call('HSCAN', group.cursors, '0', 'COUNT',
+                                       Lib.text(count))[2]))
+    numbers = Lib.distinct(numbers)
+    numbers = { unpack(numbers, 1, min(#numbers, count)) }
+
+    table.sort(numbers, function(x, y)
+        return tonumber(x) < tonumber(y)
+    end)
+
+    return numbers
+end
+
+
+-- log_group: a group on one queue, or on its first 100, with the lanes in which
+-- it has a cursor or lags, 1,000 in all.
 -- Cost: O(queues + lanes).
 function Group.log_group(root, args)
-    local c, out, b, left = Log.call(root), {}, { bytes = 0 }, LANES
+    local c, out, left = Log.call(root), {}, LANES
+    local b, summary_work = new_work(), new_work()
+    local names = args.names[1] and args.names
+                  or Page.after(Log.of_group(root, args.group), '', PAGE)
 
-    for _, name in ipairs(Page.after(Log.of_group(root, args.group), '',
-                                     PAGE))
-    do
+    for _, name in ipairs(names) do
         local t = Log.listed(c, name)
         local g = t and Lane.group_named(t, args.group)
 
         if g then
-            local some = left > 0 and call('HSCAN', g.cursors, '0', 'COUNT',
-                                           Lib.text(left))[2] or {}
-            local ls = { unpack(Lib.names(some), 1, min(#some / 2, left)) }
+            local ls, lanes = select_partitions(t, g, left), {}
 
-            table.sort(ls, function(x, y)
-                return tonumber(x) < tonumber(y)
-            end)
+            for _, one in ipairs(Group.group_lanes(t, g, ls)) do
+                one.cur = one.cur or implied_cursor(t, g, one.lane, b)
+                lanes[#lanes + 1] = one.cur and one or nil
+            end
 
-            tell_group(out, t, g, b)
-
-            local lanes = Group.group_lanes(t, g, ls)
-
+            tell_group(out, t, g, summary_work)
             out[#out + 1] = #lanes
-            left = left - #lanes
+            left = left - #ls
 
             for i = 1, #lanes do
                 tell_lane(out, t, g, lanes[i], b)

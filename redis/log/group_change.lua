@@ -53,7 +53,8 @@ local function forget_cursors(t, g)
     local n = call('HLEN', g.cursors)
 
     call('UNLINK', g.cursors, g.ready)
-    g.passed, g.seen, g.consumed = 0, 0, 0
+    Lane.set_passed(g, 0)
+    g.seen, g.consumed = 0, 0
 
     if Context.limit and n > 0 then
         Quota.refund(t.p.root, n * Log.CURSOR_BYTES)
@@ -119,7 +120,8 @@ end
 -- log_seek: a group goes on from another place: the first message of a moment
 -- or later, or the end.  Its leases are over.
 -- to is in ms, or "end".  An empty partition_name means all.  Returns the
--- number of partitions.  Errors: NOQUEUE, NOLANE, GROUPS, PROJECTLIMIT.
+-- number of partitions.  It registers a missing group, unless must_exist is set.
+-- Errors: NOQUEUE, NOLANE, NOSUB, GROUPS, PROJECTLIMIT.
 -- Cost: O(log lanes).
 function GroupChange.log_seek(root, args)
     local c, to = Log.call(root), tonumber(args.to)
@@ -143,7 +145,9 @@ function GroupChange.log_seek(root, args)
 
     local g, failed = Lane.group_named(t, args.group)
 
-    if not g then
+    if not g and args.must_exist then
+        return Report.err('NOSUB', 'no such group')
+    elseif not g then
         g, failed = NewGroup.register(t, args.group, 'a')
     end
 
@@ -171,6 +175,7 @@ local function forget_group(t, g)
     end
 
     call('HDEL', p.groups, g.name)
+    call('HDEL', p.hot, 'x' .. g.g)
     Start.forget_start(t, g)
     LogQueue.leave(p.root, g.name, p.name)
 end

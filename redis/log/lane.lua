@@ -19,6 +19,7 @@ local CURSOR = '^(%d+):(%d+):([^:]*):(%d+):(%d+):(%d+):(%d+):(%d+)()'
 local IDLE = '^(%d+):(%d+)::0:0:0:0:(%d+)'    -- most cursors; matches faster
 local SEGMENT = '^(%d+):(%d+):(%d+):(%d+):(%d+):(%d+):(%d+)\n()'
 local KNOWN = 10000         -- lanes whose numbers are kept from call to call
+local READ_COST = 512       -- bytes that take as long to read as one command
 
 -- n in all: key of a queue's lanes → name → number
 local kept = { lanes = {}, n = 0 }
@@ -164,6 +165,28 @@ end
 function Lane.write_group(log, group)
     call('HSET', log.p.groups, group.name, Lane.group_text(group))
     group.dirty = nil
+
+    if group.skipped then
+        call('HINCRBY', log.p.hot, 'x' .. group.g, format('%.0f', group.skipped))
+        group.skipped = nil
+    end
+end
+
+
+-- Changes group.passed for any other reason than consumption.  Recording these
+-- rare changes spares every ack a counter of its own.
+function Lane.set_passed(group, passed)
+    if passed ~= group.passed then
+        group.skipped = (group.skipped or 0) + passed - group.passed
+    end
+
+    group.passed, group.dirty = passed, true
+end
+
+
+-- How many messages a group has acknowledged, dead-lettered or dropped.
+function Lane.total_consumed(log, group)
+    return max(0, group.passed - (call('HGET', log.p.hot, 'x' .. group.g) or 0))
 end
 
 
@@ -425,19 +448,22 @@ end
 
 
 -- The offset of a lane's first message of a moment or later, or nothing.
+-- The second result is the cost of the search, in bytes.
 function Lane.since(p, lane, ms)
     if lane.head == lane.next or lane.last < ms then
         return
     end
 
-    local at = Lane.landmark(p, lane, ms)
+    local at, cost = Lane.landmark(p, lane, ms), 0
 
     while at < lane.next do
         local text = call('HGET', p.segments, lane.l .. ':' .. at)
         local written, n = Lane.head(text or '')
 
+        cost = cost + READ_COST + #(text or '')
+
         if not n and Context.spent() then
-            return at
+            return at, cost
         elseif not n then
             -- a gap counts unless the segment after it is also too old
             local stop = Gap.gap_end(p, lane, at)
@@ -447,7 +473,7 @@ function Lane.since(p, lane, ms)
         end
 
         if tonumber(written) >= ms then
-            return at
+            return at, cost
         end
 
         at = at + n
@@ -476,7 +502,7 @@ function Lane.cursor_start(t, g, lane)
 
     -- a group that began at some moment does not count what was before it
     if g.base == 0 or lane.created >= g.from then
-        g.passed, g.dirty = g.passed + at - 1, true
+        Lane.set_passed(g, g.passed + at - 1)
     end
 
     return { committed = at - 1, seg = at, lease = '', expiry = 0, last = 0,
@@ -491,6 +517,13 @@ function Lane.commit(g, cur, to)
 end
 
 
+-- Like Lane.commit(), for messages that the group has not consumed.
+local function jump(group, cursor, to)
+    Lane.set_passed(group, group.passed + to - cursor.committed)
+    cursor.committed = to
+end
+
+
 -- Returns the group's cursor on a partition, moved to read an offset next.
 -- The offset is the start of a segment, or the end.
 function Lane.move_cursor(log, group, partition, cursor, offset)
@@ -498,13 +531,14 @@ function Lane.move_cursor(log, group, partition, cursor, offset)
              or { committed = group.base == 0 and 0 or partition.next - 1,
                   consumed = 0 }
 
-    Lane.commit(group, cursor, offset - 1)
+    jump(group, cursor, offset - 1)
     Lane.let_go(cursor)
     cursor.seg, cursor.retries, cursor.fresh = offset, 0, true
 
     -- the group now reads messages from before its start
     if group.passed < 0 then
-        group.base, group.passed = max(0, group.base + group.passed), 0
+        group.base = max(0, group.base + group.passed)
+        Lane.set_passed(group, 0)
     end
 
     return cursor
@@ -514,7 +548,7 @@ end
 -- A cursor moves on by itself, over what its group does not get.  Of a batch
 -- whose lease had ended nothing may be left.
 function Lane.pass(g, cur, to)
-    Lane.commit(g, cur, to)
+    jump(g, cur, to)
 
     if cur.last <= to then
         Lane.let_go(cur)

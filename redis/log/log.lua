@@ -58,6 +58,8 @@
 --     rr      The retention pass over consumed messages: due.lua
 --     o + g   "ct:mode:from:new" while the group's start is open: start.lua
 --     k + g   "ct:mode:from:" of a start that a seek has set: start.lua
+--     x + g   The part of the group's passed that it has not consumed, such as
+--             seeks and expired messages.  It can be negative.
 --     tr      The last trace number
 --     rl, rd  The positions of running partition and dead-letter repairs
 --

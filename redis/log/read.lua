@@ -1,20 +1,18 @@
 -- Logs: messages that are looked at.
 
 local LogRead = ...
-local Context, Lib = require('lib.context'), require('lib.lib')
+local Lib = require('lib.lib')
 local Report, LogDead = require('lib.report'), require('log.dead')
-local Gap, Ids = require('log.gap'), require('log.ids')
+local Ids, Merge = require('log.ids'), require('log.merge')
 local Lane, Log = require('log.lane'), require('log.log')
 local LogFilter = require('log.filter')
-local call, format, sub = redis.call, string.format, string.sub
-local max, min = math.max, math.min
+local call, floor, max, min = redis.call, math.floor, math.max, math.min
 
-local PAGE = 1000           -- messages that are read in a call
-local LANES = 100           -- lanes
+local LANES = 100           -- lanes of each queue that a call reads,
+local ALL_LANES = 1000      -- or its share of these, if that is more
 local QUEUES = 50           -- queues
 local NAMES = 1000          -- among which those are selected
 local GROUPS = 100          -- groups that are told
-local MARKS = 100           -- blocks of a lane
 
 
 -- The message of a lane at an offset, or nothing.
@@ -119,90 +117,17 @@ function LogRead.log_message(root, args)
 end
 
 
--- The segments of a lane from one offset to before another, where they begin.
-local function read_block(b, t, lane, at, stop)
-    local n, found, list = 1, {}, {}
-
-    while at < stop do
-        if not found[at] then
-            found = Lane.read_ahead(t.p, lane, at, n, stop - at,
-                                    Lane.room(t, b.bytes))
-        end
-
-        local text = found[at]
-        local ms, count = Lane.head(text or '')
-
-        if ms then
-            n = tonumber(count)
-            b.bytes = b.bytes + #text
-            list[#list + 1] = { at = at, text = text, n = n,
-                                ms = tonumber(ms) }
-            at = at + n
-        else
-            at = Context.spent() and stop or Gap.gap_end(t.p, lane, at)
-        end
-    end
-
-    return list
-end
-
-
--- Adds messages of a segment to b.list, the last one first.
-local function add(b, t, lane, s, want)
-    for offset = s.at + s.n - 1, s.at, -1 do
-        if want == 0 or b.left == 0 then
-            return 0
-        end
-
-        local m = Lane.message(s.text, s.at, offset)
-
-        m.t, m.lane = t, lane
-        b.list[#b.list + 1] = m
-        want, b.left = want - 1, b.left - 1
-    end
-
-    return want
-end
-
-
--- The last messages of a lane that are of moments from … to, want at most,
--- are added to b.list: block by block, as the index by time has them.
-local function read_last(b, t, lane, from, to, want)
-    local stop = to < lane.last and Lane.since(t.p, lane, to + 1)
-                 or lane.next
-    local low = Lane.landmark(t.p, lane, from)
-    local prefix = format('[%012.0f:', lane.l)
-    local marks = call('ZREVRANGEBYLEX', t.p.times, prefix .. '~', prefix,
-                       'LIMIT', '0', Lib.text(MARKS))
-
-    for i = 1, #marks + 1 do
-        local start = max(low, marks[i] and tonumber(sub(marks[i], -12))
-                               or #marks < MARKS and low or stop)
-        local list = start < stop and read_block(b, t, lane, start, stop)
-                     or {}
-
-        for k = #list, 1, -1 do
-            want = list[k].ms >= from and add(b, t, lane, list[k], want)
-                   or want
-        end
-
-        stop = min(stop, start)
-
-        if want == 0 or b.left == 0 or b.bytes >= Lib.BYTES or stop <= low then
-            return
-        end
-    end
-end
-
-
--- The lanes of queues to look at: one by its name, or those that were noted
--- last, the one with the newest messages first.
+-- Returns the partitions with messages since a time: one by its name, or those
+-- of each log that were noted last.  Also returns whether some are left out.
 local function lanes_of(queues, name, from)
-    local list = {}
+    local list, truncated = {}, false
+    local most = max(LANES, floor(ALL_LANES / max(1, #queues)))
 
     for _, t in ipairs(queues) do
         local ls = name ~= '' and { call('HGET', t.p.lanes, name) or nil }
-                   or Log.newest(t.p.noted, 0, LANES)
+                   or Log.newest(t.p.noted, 0, most + 1)
+
+        truncated = table.remove(ls, most + 1) or truncated
 
         for _, lane in ipairs(Lane.read_many(t.p, ls)) do
             if lane and lane.head < lane.next and lane.last >= from then
@@ -212,33 +137,33 @@ local function lanes_of(queues, name, from)
         end
     end
 
-    table.sort(list, function(a, b)
-        return a.last > b.last
-    end)
-
-    return list
+    return list, truncated
 end
 
 
 -- The first queues that match all filters.  One that is requested by name fails
--- if its format is unknown.
+-- if its format is unknown.  Also returns whether some are left out.
 local function queues_of(c, args)
-    local names = LogFilter.names(c.root, { after = '', name = args.name, task = args.task,
-                                            namespace = args.namespace }, NAMES)
+    local names, more = LogFilter.names(c.root, { after = '', name = args.name, task = args.task,
+                                                  namespace = args.namespace }, NAMES)
     local open, list = args.name ~= '' and Log.by_name or Log.listed, {}
 
     for i = 1, min(#names, QUEUES) do
         list[#list + 1] = open(c, names[i])
     end
 
-    return list
+    return list, more or names[QUEUES + 1]
 end
 
 
 -- What groups have of a lane's messages: the queue mode and its cursor, if any;
 -- some other groups with theirs; and how many groups there are.
 local function consumption(t, lane)
-    local groups, total = Lane.groups_of(t, GROUPS)
+    if not t.first_groups then
+        t.first_groups, t.group_count = Lane.groups_of(t, GROUPS)
+    end
+
+    local groups, total = t.first_groups, t.group_count
     local queue, others = nil, {}
 
     for _, g in ipairs(groups) do
@@ -257,9 +182,16 @@ local function consumption(t, lane)
 end
 
 
--- Appends the 19 elements of a message to a reply.
+-- Returns the deadline of a cursor's lease, if that includes the offset.
+local function lease_deadline(cursor, offset, now)
+    return cursor and Lane.is_leased(cursor, now) and offset > cursor.committed
+           and offset <= cursor.last and cursor.expiry
+end
+
+
+-- Appends the 22 elements of a message to a reply.
 local function tell(c, out, m)
-    local t, lane, passed = m.t, m.lane, 0
+    local t, lane, passed, leased, last_deadline = m.t, m.lane, 0, 0, 0
 
     if not lane.others then
         consumption(t, lane)
@@ -275,11 +207,16 @@ local function tell(c, out, m)
         if (passed_offset(other.group, other.cursor, m) or 0) >= offset then
             passed = passed + 1
         end
+
+        local deadline = lease_deadline(other.cursor, offset, c.now)
+
+        if deadline then
+            leased, last_deadline = leased + 1, max(last_deadline, deadline)
+        end
     end
 
     local committed = lane.mode and passed_offset(lane.mode, queue, m)
-    local live = queue and Lane.is_leased(queue, c.now)
-                 and offset > queue.committed and offset <= queue.last
+    local live = lease_deadline(queue, offset, c.now)
 
     Lib.extend(out, {
         t.p.q, t.p.name, lane.l, lane.name, m.offset, m.ms, m.producer,
@@ -288,49 +225,35 @@ local function tell(c, out, m)
         call('HEXISTS', t.p.row_of, lane.l .. ':' .. m.id),
         lane.mode and 1 or 0, committed and Lib.text(committed) or '',
         live and Lib.text(queue.expiry) or '', Lib.text(lane.groups),
-        Lib.text(passed)
+        Lib.text(passed), #lane.others, leased, Lib.text(last_deadline)
     })
 end
 
 
--- log_messages: messages, the newest first.  What is looked at is limited:
--- the first 50 queues with the labels, of each the 100 lanes that were noted
--- last, of these the ones with the newest messages, 1,000 messages or 4 MiB
--- in all.
--- Empty filters match everything.  from and to are in ms, inclusive; limit is
--- at most 200.  committed and lease_deadline are those of the queue mode.
--- groups counts the other groups, and passed those that consumed the message.
+-- log_messages: a page of messages, newest first; see Merge.page().
+-- It covers the first 50 queues with the labels, and their 1,000 lanes that were
+-- noted last, but 100 of each at least.  Several lanes give 1,000 messages or
+-- 4 MiB in all.  A page can be shorter than its limit, which is at most 200.
+-- Empty filters match everything.  from and to are in ms, inclusive.
+-- committed and lease_deadline are those of the queue mode.  groups counts the
+-- other groups, and checked those among the first 100.  Of these, passed have
+-- consumed the message, and leased hold it, the last one until leased_until.
 -- Cost: O(1000).
 function LogRead.log_messages(root, args)
-    local c, from, to = Log.call(root), max(0, args.from), args.to
-    local offset, limit = max(0, args.offset), max(1, min(200, args.limit))
-    local b, out = { left = PAGE, bytes = 0, list = {} }, {}
-    local queues = queues_of(c, args)
+    local c = Log.call(root)
+    local query = { from = max(0, args.from), to = args.to,
+                    offset = max(0, args.offset),
+                    limit = max(1, min(200, args.limit)) }
+    local queues, has_more_queues = queues_of(c, args)
+    local lanes, has_more_lanes = lanes_of(queues, args.partition_name,
+                                           query.from)
+    local page = Merge.page(lanes, query)
+    local truncated = page.truncated or has_more_queues or has_more_lanes
+    local out = { Lib.text(page.next_offset), page.has_more and 1 or 0,
+                  truncated and 1 or 0 }
 
-    for _, lane in ipairs(lanes_of(queues, args.partition_name, from)) do
-        if b.left <= 0 or b.bytes >= Lib.BYTES then
-            break
-        end
-
-        Log.numbers(lane.t)
-        read_last(b, lane.t, lane, from, to, offset + limit)
-    end
-
-    local list = b.list
-
-    table.sort(list, function(x, y)
-        if x.ms ~= y.ms then
-            return tonumber(x.ms) > tonumber(y.ms)
-        elseif x.lane ~= y.lane then
-            return x.lane.t.p.name .. x.lane.name < y.lane.t.p.name
-                                                    .. y.lane.name
-        end
-
-        return tonumber(x.offset) > tonumber(y.offset)
-    end)
-
-    for i = offset + 1, min(#list, offset + limit) do
-        tell(c, out, list[i])
+    for _, message in ipairs(page.messages) do
+        tell(c, out, message)
     end
 
     return out

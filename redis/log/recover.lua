@@ -17,6 +17,13 @@ function Recover.lost(name, what)
 end
 
 
+-- Names a consumer group in a report.
+function Recover.group_label(name)
+    return name == '__QUEUE_MODE__' and 'the default group'
+           or format('group "%s"', name)
+end
+
+
 -- Returns the field s of a lost state hash, or nothing if the log does not
 -- exist.
 function Recover.recover_plan(root, id)

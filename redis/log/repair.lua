@@ -127,7 +127,7 @@ local function abandon_lanes(log)
     local plan = log.p
 
     for _, group in ipairs(Lane.groups_of(log)) do
-        group.passed = max(0, log.pushed - group.base)
+        Lane.set_passed(group, max(0, log.pushed - group.base))
         Lane.write_group(log, group)
         call('UNLINK', group.ready)
     end
@@ -317,8 +317,8 @@ function LogRepair.repair_group(log, name)
     local lost = enlist(Log.of_group(plan.root, name), plan.name)
 
     if enlist(LogQueue.groups(plan.root), name) or lost then
-        Recover.lost(plan.name, format('entry in the index of group "%s"; '
-                                       .. 'restoring it', name))
+        Recover.lost(plan.name, format('entry in the index of %s; restoring it',
+                                       Recover.group_label(name)))
     end
 
     cached.groups[name], nchecked = true, nchecked + 1

@@ -2,6 +2,7 @@
 
 local RepairGroup = ...
 local Recover, Lib = require('log.recover'), require('lib.lib')
+local Lane = require('log.lane')
 local call, format = redis.call, string.format
 
 local CACHED = 10000
@@ -31,8 +32,8 @@ end
 
 function RepairGroup.ready_restored(log, group)
     rescanned[group.ready] = nil
-    Recover.lost(log.p.name, format('ready set of group "%s"; rebuilding it',
-                                    group.name))
+    Recover.lost(log.p.name, format('ready set of %s; rebuilding it',
+                                    Recover.group_label(group.name)))
 end
 
 
@@ -41,10 +42,10 @@ function RepairGroup.check_cursors(log, group)
     if not group.checked and group.consumed > 0
         and call('EXISTS', group.cursors) == 0
     then
-        Recover.lost(log.p.name, format('cursors of group "%s"; redelivering',
-                                        group.name))
-        group.passed, group.consumed, group.dirty = 0, 0, true
-        group.seen = 0
+        Recover.lost(log.p.name, format('cursors of %s; redelivering',
+                                        Recover.group_label(group.name)))
+        Lane.set_passed(group, 0)
+        group.consumed, group.seen = 0, 0
     end
 
     group.checked = true

@@ -152,11 +152,14 @@ function Start.set_start(log, group, from)
     group.seen, group.dirty = 0, true
 
     if call('HLEN', group.cursors) <= RECOUNT then
-        group.base, group.passed = 0, 0
+        local passed = 0
 
         for _, text in ipairs(call('HVALS', group.cursors)) do
-            group.passed = group.passed + match(text, '^%d+')
+            passed = passed + match(text, '^%d+')
         end
+
+        group.base = 0
+        Lane.set_passed(group, passed)
     end
 
     Start.close_start(log, group)

@@ -41,7 +41,7 @@ is($r->{json}{total}, 1, 'one');
 my $d = $r->{json}{messages}[0];
 
 is_deeply([sort keys %$d], [sort qw/id transactionId partitionId queue partition
-          consumerGroup errorMessage retryCount data producerSub createdAt
+          deadLetterId consumerGroup errorMessage retryCount data producerSub createdAt
           failedAt/], 'its keys');
 is($d->{$_}, $m->{$_}, $_) for qw/id transactionId partitionId createdAt/;
 is("$d->{queue} $d->{partition} $d->{consumerGroup} $d->{errorMessage} "

@@ -51,7 +51,7 @@ my @g = @{ $r->{json} };
 is(join(' ', map { "$_->{name}/$_->{queueName}" } @g), 'g/a g/b new/a',
    'each group on each queue');
 is_deeply([sort keys %{ $g[0] }], [sort qw/name topics queueName members
-          partitionsWithLag totalLag maxTimeLag state subscriptionMode
+          partitionsWithLag totalLag totalConsumed maxTimeLag state subscriptionMode
           subscriptionTimestamp subscriptionCreatedAt/], 'its keys');
 is_deeply($g[0]{topics}, ['a'], 'topics');
 is("$g[0]{members} $g[0]{totalLag} $g[0]{state} $g[0]{subscriptionMode}",
@@ -124,7 +124,7 @@ my %lag = map { $_->{name} => "$_->{totalLag} $_->{partitionsWithLag} $_->{state
     @{ $q->get('consumer-groups', queue => 'lag')->{json} };
 
 is($lag{later}, '0 0 Dead', 'of one that begins later: nothing');
-like($lag{all}, qr/^11 \d+ Stable$/, 'of another');
+is($lag{all}, '11 11 Stable', 'of another');
 $q->delete('resources/queues/lag');
 
 # moved: to the end, to a time, one partition; leases are over

@@ -26,7 +26,8 @@ sub path {
 my $r = $q->get('messages');
 
 is("$r->{status} $r->{body}", '200 {"messages":[],"mode":{"hasQueueMode":false,'
-   . '"busGroupsCount":0,"type":"none"}}', 'none');
+   . '"busGroupsCount":0,"type":"none"},'
+   . '"pagination":{"nextOffset":0,"hasMore":false,"truncated":false}}', 'none');
 
 $q->configure('a', retryLimit => 0, leaseTime => 100);
 $q->push('a', map { { transactionId => "t$_", partition => 'p',
@@ -68,7 +69,7 @@ $r = $q->get('messages', queue => 'a');
 my @l = reverse @{ $r->{json}{messages} };
 
 is(keys_of($l[0]), join(' ', sort qw/id transactionId partitionId queuePath queue
-   partition namespace task status queueStatus busStatus traceId producerSub
+   partition namespace task status queueStatus busStatus consumption traceId producerSub
    createdAt leaseExpiresAt data payload/), 'the keys');
 is($l[0]{$_}, $m[0]{$_}, $_) for qw/id transactionId partitionId createdAt/;
 is($l[0]{queuePath}, 'a/p', 'its path');
@@ -138,6 +139,14 @@ is("$r->{status} $r->{json}{success} $r->{json}{transactionId}", '200 1 t3',
    'deleted');
 is($q->delete(path($again[0]))->{status}, 404, 'once');
 is($q->get('dlq', queue => 'a')->{json}{total}, 0, 'none is left');
+
+# more groups than a request checks
+
+$q->push('many', 1);
+$q->pop('many', consumerGroup => "g$_", autoAck => 'true') for 1 .. 101;
+$r = $q->get('messages', queue => 'many')->{json}{messages}[0]{consumption};
+is("@$r{qw/status consumedBy checkedGroups totalGroups/}", 'unknown 100 100 101',
+   'a status is not guessed');
 
 # sealed
 

@@ -38,6 +38,7 @@ ngx_queues_api_queen_put_dead(ngx_queues_json_t *out,
     ngx_queues_json_object(out, NULL);
     ngx_queues_api_queen_put_message(out, "id", &place, row->offset,
                                      row->created);
+    ngx_queues_json_uint(out, "deadLetterId", row->row);
     ngx_queues_json_escaped(out, "transactionId", &row->transaction_id);
     ngx_queues_api_queen_put_partition(out, "partitionId", row->log_id,
                                        row->partition);

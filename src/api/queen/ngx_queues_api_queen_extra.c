@@ -135,6 +135,12 @@ ngx_queues_api_queen_failed(ngx_queues_api_t *api,
                              "Partition not found");
         return;
 
+    case NGX_QUEUES_STORE_NO_SUBSCRIPTION:
+        ngx_queues_api_error(api, NGX_QUEUES_API_SUBSCRIPTION_NOT_FOUND, NULL,
+                             "Consumer group not found. It may have been "
+                             "deleted. Nothing was changed.");
+        return;
+
     case NGX_QUEUES_STORE_NO_MESSAGE:
         ngx_queues_api_error(api, NGX_QUEUES_API_MESSAGE_NOT_FOUND, NULL,
                              "Message not found");

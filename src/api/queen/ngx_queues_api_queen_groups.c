@@ -33,6 +33,14 @@ static const ngx_queues_api_field_t  ngx_queues_api_queen_groups_query[] = {
 };
 
 
+static const ngx_queues_api_field_t  ngx_queues_api_queen_group_query[] = {
+    ngx_queues_api_field("queue", ngx_queues_api_queen_read_queue,
+                         ngx_queues_api_queen_groups_t, queue,
+                         .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_null_field
+};
+
+
 static const ngx_queues_api_field_t  ngx_queues_api_queen_lagging_query[] = {
     ngx_queues_api_field("minLagSeconds", ngx_queues_api_queen_read_clamped,
                          ngx_queues_log_filter_t, min_lag,
@@ -78,6 +86,7 @@ ngx_queues_api_queen_put_group(ngx_queues_json_t *out,
     ngx_queues_json_uint(out, "members", row->cursors);
     ngx_queues_json_uint(out, "partitionsWithLag", row->lagging_partitions);
     ngx_queues_json_uint(out, "totalLag", row->lag);
+    ngx_queues_json_uint(out, "totalConsumed", row->total_consumed);
     ngx_queues_json_uint(out, "maxTimeLag", age);
     ngx_queues_json_cstring(out, "state", state);
     ngx_queues_json_cstring(out, "subscriptionMode", all ? "all" : mode);
@@ -285,12 +294,18 @@ ngx_queues_api_queen_group_respond(ngx_queues_api_t *api,
 void
 ngx_queues_api_queen_one_group(ngx_queues_api_t *api)
 {
-    ngx_str_t  group;
+    ngx_queues_log_group_ref_t     args;
+    ngx_queues_api_queen_groups_t  query = { 0 };
 
-    if (ngx_queues_api_queen_any(api) == NGX_OK
-        && ngx_queues_api_queen_capture(api, "group", &group) == NGX_OK)
+    if (ngx_queues_api_queen_query(api, ngx_queues_api_queen_group_query,
+                                   &query)
+        == NGX_OK
+        && ngx_queues_api_queen_capture(api, "group", &args.group) == NGX_OK)
     {
-        ngx_queues_api_invoke(api, ngx_queues_store_log_group, &group,
+        args.names.elts = &query.queue;
+        args.names.nelts = (query.queue.data != NULL);
+
+        ngx_queues_api_invoke(api, ngx_queues_store_log_group, &args,
                               ngx_queues_api_queen_group_respond);
     }
 }

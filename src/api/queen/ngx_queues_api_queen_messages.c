@@ -46,6 +46,33 @@ static const ngx_queues_api_field_t  ngx_queues_api_queen_messages_query[] = {
 };
 
 
+/* An empty or invalid id must not widen the request to other dead letters. */
+
+static ngx_int_t
+ngx_queues_api_queen_read_row(ngx_queues_api_input_t *in, void *member)
+{
+    uint64_t *row = member;
+
+    if (in->value.raw.data == NULL
+        || (ngx_queues_base_decimal_parse(&in->value.raw, row) == NGX_OK
+            && *row > 0))
+    {
+        return NGX_OK;
+    }
+
+    return ngx_queues_api_reject(in, "must be a positive integer; copy it from "
+                                 "the list of dead letters");
+}
+
+
+static const ngx_queues_api_field_t  ngx_queues_api_queen_row_query[] = {
+    ngx_queues_api_field("deadLetterId", ngx_queues_api_queen_read_row,
+                         ngx_queues_log_message_ref_t, row,
+                         .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_null_field
+};
+
+
 /* The status of a message in queue mode alone. */
 
 static const char *
@@ -72,6 +99,49 @@ ngx_queues_api_queen_status(ngx_queues_log_state_t *state, uint64_t offset)
     }
 
     return state->passed == state->groups ? "completed" : "pending";
+}
+
+
+/*
+ * "status" and "busStatus" follow Queen, and each leaves out some consumers.
+ * This covers all groups, the default one too, so it agrees with their lags.
+ */
+
+static void
+ngx_queues_api_queen_put_consumption(ngx_queues_json_t *out,
+    ngx_queues_log_state_t *state, uint64_t offset)
+{
+    uint64_t     groups, checked, consumed, leased;
+    const char  *status;
+
+    groups = state->groups + state->queue_mode;
+    checked = state->checked + state->queue_mode;
+    consumed = state->passed + (state->committed >= (int64_t) offset);
+    leased = state->leased + (state->lease_deadline > 0);
+
+    if (state->dead) {
+        status = "dead_letter";
+
+    } else if (leased) {
+        status = "processing";
+
+    } else if (groups == 0 || consumed < checked) {
+        status = "pending";
+
+    } else {
+        status = (checked == groups) ? "completed" : "unknown";
+    }
+
+    ngx_queues_json_object(out, "consumption");
+    ngx_queues_json_cstring(out, "status", status);
+    ngx_queues_json_uint(out, "totalGroups", groups);
+    ngx_queues_json_uint(out, "checkedGroups", checked);
+    ngx_queues_json_uint(out, "consumedBy", consumed);
+    ngx_queues_json_uint(out, "leasedBy", leased);
+    ngx_queues_api_queen_put_time(out, "leaseExpiresAt",
+                                  ngx_max(state->lease_deadline,
+                                          (int64_t) state->leased_until));
+    ngx_queues_json_end_object(out);
 }
 
 
@@ -143,6 +213,7 @@ ngx_queues_api_queen_put_entry(ngx_queues_json_t *out,
     ngx_queues_json_uint(out, "totalGroups", row->state.groups);
     ngx_queues_json_end_object(out);
 
+    ngx_queues_api_queen_put_consumption(out, &row->state, row->offset);
     ngx_queues_api_queen_put_optional(out, "traceId", &row->trace_id);
     ngx_queues_api_queen_put_optional(out, "producerSub", &row->producer);
     ngx_queues_api_queen_put_time(out, "createdAt", row->created);
@@ -191,6 +262,13 @@ ngx_queues_api_queen_messages_respond(ngx_queues_api_t *api,
 
     ngx_queues_json_end_array(&out);
     ngx_queues_api_queen_put_mode(&out, &all);
+
+    ngx_queues_json_object(&out, "pagination");
+    ngx_queues_json_uint(&out, "nextOffset", reply->next_offset);
+    ngx_queues_json_bool(&out, "hasMore", reply->has_more);
+    ngx_queues_json_bool(&out, "truncated", reply->truncated);
+    ngx_queues_json_end_object(&out);
+
     ngx_queues_api_end(api, NGX_HTTP_OK, &out);
 }
 
@@ -406,8 +484,13 @@ ngx_queues_api_queen_message_deleted(ngx_queues_api_t *api,
 void
 ngx_queues_api_queen_message_delete(ngx_queues_api_t *api)
 {
-    if (ngx_queues_api_queen_message_ref(api)) {
-        ngx_queues_api_invoke(api, ngx_queues_store_log_delete_dead, api->data,
+    ngx_queues_log_message_ref_t *ref = ngx_queues_api_queen_message_ref(api);
+
+    if (ref
+        && ngx_queues_api_queen_query(api, ngx_queues_api_queen_row_query, ref)
+           == NGX_OK)
+    {
+        ngx_queues_api_invoke(api, ngx_queues_store_log_delete_dead, ref,
                               ngx_queues_api_queen_message_deleted);
     }
 }
@@ -441,6 +524,8 @@ ngx_queues_api_queen_message_retry(ngx_queues_api_t *api)
     ngx_queues_log_message_ref_t *ref = ngx_queues_api_queen_message_ref(api);
 
     if (ref
+        && ngx_queues_api_queen_query(api, ngx_queues_api_queen_row_query, ref)
+           == NGX_OK
         && ngx_queues_api_queen_uuid(api, &ref->new_transaction_id) == NGX_OK)
     {
         ngx_queues_api_invoke(api, ngx_queues_store_log_retry_dead, ref,

@@ -60,6 +60,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_queen_seek_fields[] = {
                          ngx_queues_api_queen_seek_t, to_end),
     ngx_queues_api_field("timestamp", ngx_queues_api_read_later,
                          ngx_queues_api_queen_seek_t, timestamp),
+    ngx_queues_api_field("mustExist", ngx_queues_api_queen_read_bool,
+                         ngx_queues_api_queen_seek_t, change.must_exist),
     ngx_queues_api_null_field
 };
 

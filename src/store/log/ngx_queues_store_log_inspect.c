@@ -60,7 +60,11 @@ static const ngx_queues_column_t  ngx_queues_log_message_ref_columns[] = {
 
 const ngx_queues_function_t  ngx_queues_store_log_delete_dead_function = {
     .name = "log_delete_dead",
-    .args = ngx_queues_log_message_ref_columns,
+    .args = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_message_ref_t, log_id, SHORT_ID),
+        ngx_queues_column(ngx_queues_log_message_ref_t, partition, UINT),
+        ngx_queues_column(ngx_queues_log_message_ref_t, transaction_id, TEXT),
+        ngx_queues_column(ngx_queues_log_message_ref_t, row, UINT)),
     .reply = ngx_queues_columns(ngx_queues_column_value(deleted, UINT))
 };
 
@@ -72,7 +76,8 @@ const ngx_queues_function_t  ngx_queues_store_log_retry_dead_function = {
         ngx_queues_column(ngx_queues_log_message_ref_t, partition, UINT),
         ngx_queues_column(ngx_queues_log_message_ref_t, transaction_id, TEXT),
         ngx_queues_column(ngx_queues_log_message_ref_t, new_transaction_id,
-                          TEXT)),
+                          TEXT),
+        ngx_queues_column(ngx_queues_log_message_ref_t, row, UINT)),
     .reply = ngx_queues_columns(
         ngx_queues_column(ngx_queues_log_retried_t, log_id, SHORT_ID),
         ngx_queues_column(ngx_queues_log_retried_t, partition, UINT),
@@ -123,6 +128,9 @@ static const ngx_queues_column_t  ngx_queues_log_state_columns[] = {
     ngx_queues_column(ngx_queues_log_state_t, lease_deadline, OPTIONAL_UINT),
     ngx_queues_column(ngx_queues_log_state_t, groups, UINT),
     ngx_queues_column(ngx_queues_log_state_t, passed, UINT),
+    ngx_queues_column(ngx_queues_log_state_t, checked, UINT),
+    ngx_queues_column(ngx_queues_log_state_t, leased, UINT),
+    ngx_queues_column(ngx_queues_log_state_t, leased_until, UINT),
     ngx_queues_null_column
 };
 
@@ -160,6 +168,9 @@ const ngx_queues_function_t  ngx_queues_store_log_messages_function = {
         ngx_queues_column(ngx_queues_log_filter_t, offset, UINT),
         ngx_queues_column(ngx_queues_log_filter_t, limit, UINT)),
     .reply = ngx_queues_columns(
+        ngx_queues_column(ngx_queues_log_entries_t, next_offset, UINT),
+        ngx_queues_column(ngx_queues_log_entries_t, has_more, FLAG),
+        ngx_queues_column(ngx_queues_log_entries_t, truncated, FLAG),
         ngx_queues_column_rows(ngx_queues_log_entries_t, messages, ROWS,
                                ngx_queues_log_entry_columns))
 };

@@ -19,6 +19,7 @@ typedef struct {
     uint64_t   partition;
     ngx_str_t  transaction_id;
     ngx_str_t  new_transaction_id;  /* of a retry */
+    uint64_t   row;                 /* of one dead letter, or 0 */
 } ngx_queues_log_message_ref_t;
 
 
@@ -131,6 +132,9 @@ typedef struct {
     int64_t     lease_deadline;  /* of queue mode */
     uint64_t    groups;          /* other than queue mode */
     uint64_t    passed;          /* groups that have consumed it */
+    uint64_t    checked;         /* groups that were inspected */
+    uint64_t    leased;          /* groups that hold it */
+    uint64_t    leased_until;    /* the last deadline of their leases */
 } ngx_queues_log_state_t;
 
 
@@ -153,7 +157,10 @@ typedef struct {
 
 
 typedef struct {
-    ngx_queues_list_t  messages;  /* ngx_queues_log_entry_t */
+    uint64_t           next_offset;
+    ngx_uint_t         has_more;
+    ngx_uint_t         truncated;  /* some messages are on no page */
+    ngx_queues_list_t  messages;   /* ngx_queues_log_entry_t */
 } ngx_queues_log_entries_t;
 
 

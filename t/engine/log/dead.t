@@ -120,10 +120,10 @@ subtest 'messages' => sub {
     log_push('l', 'lane 2', '2-4', '2-5');
     log_push('m', 'p', $_) for 1 .. 300;
     my $list = sub {
-        my @rest = @{ f('log_messages', @_) };
+        my (undef, undef, undef, @rest) = @{ f('log_messages', @_) };
         my @list;
 
-        push @list, [ splice @rest, 0, 19 ] while @rest;
+        push @list, [ splice @rest, 0, 22 ] while @rest;
         return @list;
     };
     my $now = now_ms();
@@ -220,7 +220,7 @@ subtest 'large ones' => sub {
     ok(@rows >= 2 && @rows < 5, 'some are told: ' . @rows);
     my ($all, @all) = dead();
     ok(@all >= 2 && @all < 5, 'likewise of all: ' . @all);
-    ok(@{ f('log_messages', 'big', '', '', '', 0, now_ms(), 0, 200) } / 19 < 5, 'and messages');
+    ok(@{ f('log_messages', 'big', '', '', '', 0, now_ms(), 0, 200) } / 22 < 5, 'and messages');
     log_sound('the keys are in order');
 };
 

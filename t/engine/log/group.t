@@ -18,7 +18,7 @@ NgxQueues::Functions::start();
 # a lease says of lanes that were moved all at once that they are leased
 $NgxQueues::CheckLog::moved = 1;
 
-my @group = qw(group queue Q mode from ct cursors lanes lag oldest consumed);
+my @group = qw(group queue Q mode from ct cursors lanes lag oldest consumed total);
 my @lane = qw(l name committed head next lease expiry consumed oldest);
 
 sub cut { my ($from, @f) = @_; my %h; @h{@f} = splice @$from, 0, scalar @f; \%h }
@@ -104,7 +104,7 @@ subtest 'looked at' => sub {
 
     my ($row) = group('g');
     is($row->{lag}, 5, 'one group');
-    is(scalar @{ $row->{l} }, 1, 'and the lanes it has been to');
+    is(join(' ', map { $_->{name} } @{ $row->{l} }), 'p q', 'and the lanes it has been to or lags in');
     my %l = %{ $row->{l}[0] };
     is_deeply([ @l{qw(l name committed head next lease)} ],
               [ 1, 'p', 2, 1, 6, $got->{lease} ], 'what it has there');
@@ -167,8 +167,8 @@ subtest 'lag is what it will get' => sub {
     # in one lane it is somewhere, in the others it begins later
     f('log_seek', 'g', 'l', 'l2', 0);
     f('log_subscription', 'g', $later);
-    is(row('g', 'l')->{lanes}, 12, 'where many lanes are new, they may have something');
-    is(row('g', 'l')->{lag}, 24, 'likewise');
+    is(row('g', 'l')->{lanes}, 1, 'the lanes in which it begins later do not count');
+    is(row('g', 'l')->{lag}, 2, 'likewise');
 
     # some of what is there is before its time
     log_push('t', $_, "${_}1", "${_}2") for 'a', 'b';
