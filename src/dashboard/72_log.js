@@ -51,16 +51,16 @@ async function logPage(name) {
 const oneLog = (name, partitions = 1) =>
   queen("GET", `${logAt(name)}?limit=${partitions}`, "queen.read.queues", { has: "totals" })
 
-// as of a queue; what a group has passed grows as it consumes
+// Like a queue's sample. A lag also falls by seeks and expiry, so the rates do not come from it.
 
 function sample({ id, totals }, groups) {
   const counts = { messages: totals.total, dead: totals.deadLetter }
-  const passed = { pushed: totals.pushed }
+  const sums = { pushed: totals.pushed }
   for (const group of groups) {
     counts[`of ${group.name}`] = group.totalLag
-    passed[`of ${group.name}`] = totals.pushed - group.totalLag
+    sums[`of ${group.name}`] = group.totalConsumed
   }
-  return { queueId: id, counts, totals: passed }
+  return { queueId: id, counts, totals: sums }
 }
 
 function logTiles({ totals }, { groups, refused }) {

@@ -22,7 +22,8 @@ const keepsDead = (options) => options.deadLetterQueue || options.dlqAfterMaxRet
 
 function optionsCard(page) {
   const { options, namespace, task, id, createdAt } = page.log
-  const seconds = (name) => (options[name] ? duration(options[name]) : "–")
+  const effective = { ...options, leaseTime: options.leaseTime || 60 }
+  const seconds = (name) => (effective[name] ? duration(effective[name]) : "–")
   return card("Options", { head: button("Edit options", () => editLog(page), "plain") }, pairs(
     ["Namespace", namespace ? named(namespace) : "–"],
     ["Task", task ? named(task) : "–"],

@@ -34,7 +34,7 @@ function groupsCard(page) {
     caption: "Consumer groups and their lag",
     columns: [["Group"], ["Lag", "n"], ["Oldest message age", "n"], ["Lagging partitions", "n"], ["Consume rate", "n"], ["Actions", "acts"]],
     key: (group) => group.name,
-    title: (group) => (group.name === QUEUE_MODE ? ["no group ", h("span", { class: "muted small labels" }, QUEUE_MODE)] : named(group.name)),
+    title: (group) => groupName(group.name),
     put(group, [lag, waits, partitions, rateCell, acts]) {
       putNumber(lag, group.totalLag)
       putNumber(waits, group.maxTimeLag, group.totalLag ? duration(group.maxTimeLag) : "–")
@@ -66,36 +66,40 @@ function groupsCard(page) {
 }
 
 const groupAt = (group) => `/consumer-groups/${inPath(group)}`
-const shownGroup = (group) => visibleString(group)
+const shownGroup = (group) => (group === QUEUE_MODE ? "consumers without a group" : visibleString(group))
 
-// A dialog with each partition that the group has: one call, when it is asked for.
+// A dialog with each partition that the group has read or lags in. The API returns at most this many, the lagging ones first.
 
-const PARTITIONS = 100
+const PARTITIONS = 1000
 
 function showPartitions(page, group) {
   const list = h("div", {})
   const load = loader(list, async () => {
-    const logs = await queen("GET", groupAt(group), "queen.read.groups")
-    const all = Object.hasOwn(logs ?? {}, page.name) ? logs[page.name].partitions : []
-    if (all.length === 0) return [h("p", { class: "muted" }, "This group has not consumed from any partition of this log.")]
-    const most = all.sort((a, b) => b.offsetLag - a.offsetLag || b.leaseActive - a.leaseActive).slice(0, PARTITIONS)
-    const leased = all.filter((partition) => partition.leaseActive).length
+    const logs = await queen("GET", `${groupAt(group)}?${new URLSearchParams({ queue: page.name })}`, "queen.read.groups")
+    if (!Object.hasOwn(logs ?? {}, page.name)) return [note("This group has been deleted.")]
+    const { partitions } = logs[page.name]
+    if (partitions.length === 0) return [h("p", { class: "muted" }, "No partition has messages for this group.")]
+    const lagging = partitions.filter((partition) => partition.offsetLag > 0)
+    const lag = lagging.reduce((sum, partition) => sum + partition.offsetLag, 0)
+    const leased = partitions.filter((partition) => partition.leaseActive).length
     const table = liveTable({
       caption: "The group's partitions and leases",
-      columns: [["Partition"], ["Lag", "n"], ["Consumed", "n"], ["Last consumed", "n"], ["Lease", "who"]],
+      columns: [["Partition"], ["Lag", "n"], ["Offset", "n"], ["Last consumed", "n"], ["Lease", "who"]],
       key: (partition) => partition.partition,
       title: (partition) => named(partition.partition),
-      put(partition, [lag, consumed, last, lease]) {
-        putNumber(lag, partition.offsetLag)
-        putNumber(consumed, partition.totalConsumed)
-        last.replaceChildren(moment(partition.lastConsumedAt))
+      put(partition, [behind, offset, last, lease]) {
+        putNumber(behind, partition.offsetLag)
+        putNumber(offset, partition.totalConsumed)
+        last.replaceChildren(partition.lastConsumedAt ? moment(partition.lastConsumedAt) : "–")
         lease.replaceChildren(partition.leaseActive
           ? h("span", { class: "badge ok", title: partition.workerId }, "leased") : h("span", { class: "muted small" }, "no lease"))
       },
     })
-    table.show(most)
-    return [table.node, h("p", { class: "muted small" },
-      `${count(most.length)} of ${plural(all.length, "partition")} read by this group, highest lag first. ${count(leased)} leased.`)]
+    table.show(partitions.sort((a, b) => b.leaseActive - a.leaseActive || b.offsetLag - a.offsetLag))
+    const isCut = partitions.length === PARTITIONS && page.log.totals.partitions > PARTITIONS
+    return [h("p", { class: "muted small" },
+      isCut && `Only ${count(PARTITIONS)} of the log's ${count(page.log.totals.partitions)} partitions can be listed. In these: `,
+      `Lag ${count(lag)} in ${plural(lagging.length, "partition")}, ${count(leased)} leased.`), table.node]
   })
   askIn({ title: `Partitions of ${shownGroup(group)}`, inside: list, cancel: "Close" })
   load()
@@ -117,11 +121,14 @@ function seekGroup(page, group) {
                         + "Active leases are revoked, so their messages can no longer be acknowledged."), partition.node, to.node, time.node],
     async submit() {
       if (to.text === "") throw invalid("to", "Choose where to seek.")
-      const body = to.input.value === "end" ? { toEnd: true }
+      const target = to.input.value === "end" ? { toEnd: true }
         : { timestamp: to.input.value === "start" ? "1970-01-01T00:00:00Z" : chosenTime(time) }
       const one = partition.input.value
       const at = `${groupAt(group)}/queues/${inPath(page.name)}${one && `/partitions/${inPath(one)}`}/seek`
-      const { partitionsUpdated: n } = await queen("POST", at, "queen.use.seek", { body })
+      const { partitionsUpdated: n } = await queen("POST", at, "queen.use.seek", { body: { ...target, mustExist: true } }).catch((error) => {
+        if (error.status === 404) page.again()          // the row of a deleted group goes
+        throw error
+      })
       say(`Moved the offset of ${shownGroup(group)} in ${one ? `partition ${visibleString(one)}` : plural(n, "partition")}.`)
       page.again()
     },
@@ -135,13 +142,15 @@ function chosenTime(time) {
 }
 
 function deleteGroup(page, group) {
+  const isDefault = group === QUEUE_MODE
   const shown = shownGroup(group)
   confirmByName({
-    title: `Delete the group ${shown}?`, name: shown, action: "Delete group",
-    warning: "This deletes the group's offsets in this log, but no messages. If the group pops again, it starts as a new group.",
+    title: isDefault ? `Delete the offsets of ${shown}?` : `Delete the group ${shown}?`, name: isDefault ? "no group" : shown, action: "Delete group",
+    warning: isDefault ? "This deletes their offsets in this log, but no messages. Their next pop starts at the oldest message."
+      : "This deletes the group's offsets in this log, but no messages. If the group pops again, it starts as a new group.",
     async submit() {
       await queen("DELETE", `${groupAt(group)}/queues/${inPath(page.name)}`, "queen.admin.deleteGroup")
-      say(`Group ${shown} deleted.`)
+      say(isDefault ? `Offsets of ${shown} deleted.` : `Group ${shown} deleted.`)
       page.again()
     },
   })

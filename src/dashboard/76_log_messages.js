@@ -41,42 +41,61 @@ const lookAt = (path, query, needs) => queen("GET", `${path}?${query}`, needs, {
 
 const paged = (limit) => h("select", { "aria-label": "Number of messages" }, limit.map((n) => h("option", { value: n }, `Up to ${n}`)))
 
-// Earlier and later pages of a list whose newest are first
+// Earlier and later pages of a list whose newest are first. Pages differ in length, so it keeps where each began.
 
 function turner(load) {
-  const line = h("div", { class: "row again" })
-  const state = { offset: 0, line }
-  const turn = (by) => () => {
-    state.offset = Math.max(0, state.offset + by)
+  let starts = []
+  const turn = (label, to) => button(label, () => {
+    starts = to
     load()
+  }, "plain")
+  return {
+    get offset() { return starts.at(-1) ?? 0 },
+    reset() { starts = [] },
+    /** @param {number | null} next the offset of the older page, if there is one */
+    line: (next) => h("div", { class: "row again" }, starts.length > 0 && turn("Newer", starts.slice(0, -1)), next !== null && turn("Older", [...starts, next])),
   }
-  state.show = (size, more) => line.replaceChildren(...[
-    state.offset > 0 && button("Newer", turn(-size), "plain"), more && button("Older", turn(size), "plain"),
-  ].filter(Boolean))
-  return state
 }
 
 const STATUSES = [["", "All messages"], ["pending", "Pending"], ["processing", "Leased"], ["completed", "Completed"], ["dead_letter", "Dead letter"]]
 const STATUS_KINDS = { pending: "", processing: "warn", completed: "ok", dead_letter: "bad" }
 
 const LOG_PAGE = 200
+const SCAN_REQUESTS = 5
 
-// The API applies a status only to the page that it has cut, so this filters all that it can list: at most 1,000 messages or 4 MiB.
+// A message can be one group's dead letter while another holds it.
 
-async function scanLog(query, status) {
-  const matches = new Map()               // by id, because a push shifts the pages
-  for (let scanned = 0; ;) {
-    const { messages } = await lookAt("/messages", new URLSearchParams({ ...query, limit: LOG_PAGE, offset: scanned }), "queen.read.messages")
-    for (const message of messages) if (message.status === status) matches.set(message.id, message)
-    scanned += messages.length
-    if (messages.length < LOG_PAGE) return { matches: [...matches.values()], scanned }
+const hasStatus = ({ consumption }, status) => !status || consumption.status === status || (status === "processing" && consumption.leasedBy > 0)
+
+/**
+ * Reads a page of messages. That can take several requests, because a response ends at 4 MiB, and few messages may have the status.
+ * The API's own status filter is Queen's, which ignores some consumers.
+ * @param {Record<string, string>} query
+ * @param {{ offset: number, size: number, status: string }} wanted
+ * @returns {Promise<{ messages: any[], end: number, hasMore: boolean, truncated: boolean }>} end is the offset after the inspected messages
+ */
+async function readLogPage(query, { offset, size, status }) {
+  const found = new Map()                 // by id, because a push shifts the offsets
+  for (let requests = 1, from = offset; ; requests++) {
+    const range = { limit: String(status ? LOG_PAGE : size - found.size), offset: String(from) }
+    const { messages, pagination } = await lookAt("/messages", new URLSearchParams({ ...query, ...range }), "queen.read.messages")
+    const { nextOffset, hasMore, truncated } = pagination
+    for (const [index, message] of messages.entries()) {
+      if (!hasStatus(message, status)) continue
+      if (found.size === size) return { messages: [...found.values()], end: from + index, hasMore: true, truncated }
+      found.set(message.id, message)
+    }
+    if (!hasMore || requests === SCAN_REQUESTS || (!status && found.size === size)) {
+      return { messages: [...found.values()], end: nextOffset, hasMore, truncated }
+    }
+    from = nextOffset
   }
 }
 
 function logMessages(page) {
   const list = h("div", {})
   const anew = () => {
-    pages.offset = 0
+    pages.reset()
     load()
   }
   const limit = paged([10, 25, 100])
@@ -87,19 +106,23 @@ function logMessages(page) {
   const load = loader(list, async () => {
     const query = { queue: page.name, from: "1970-01-01T00:00:00Z", ...(partition.value && { partition: partition.value }) }
     const { offset } = pages
-    const size = Number(limit.value)
-    const scan = status.value && await scanLog(query, status.value)
-    const messages = scan ? scan.matches.slice(offset, offset + size)
-      : (await lookAt("/messages", new URLSearchParams({ ...query, limit: size, offset }), "queen.read.messages")).messages
-    const searched = scan && h("p", { class: "muted small" }, `Searched the newest ${count(scan.scanned)} of the log's `
-      + `${plural(Math.max(page.log.totals.total, scan.scanned), "message")}: ${plural(scan.matches.length, "match", "matches")}.`)
-    pages.show(size, scan ? offset + size < scan.matches.length : messages.length === size)
+    const isFiltered = Boolean(status.value || partition.value)
+    const { messages, end, hasMore, truncated } = await readLogPage(query, { offset, size: Number(limit.value), status: status.value })
+    if (end <= offset && offset > 0) {                      // this page's messages have expired
+      pages.reset()
+      return load()
+    }
+    const searched = status.value && end > 0 && h("p", { class: "muted small" },
+      `Searched messages ${count(offset + 1)}–${count(end)}: ${plural(messages.length, "match", "matches")}.`)
+    const cut = truncated && !hasMore && note(`Only ${count(end)} of the log's ${plural((await oneLog(page.name)).totals.total, "message")} `
+      + "can be listed together. Enter a partition above to list all of its messages.", "warn")
+    const line = pages.line(hasMore ? end : null)
     if (messages.length) {
       const asOf = h("p", { class: "muted small" }, "Newest first, as of ", moment(new Date().toISOString()))
-      return [searched, asOf, h("ol", {}, messages.map(logMessage)), pages.line]
+      return [searched, asOf, h("ol", {}, messages.map(logMessage)), cut, line]
     }
-    return [searched, h("div", { class: "empty" }, h("p", {}, "No matching messages."),
-      button("Push a test message", () => pushMessage(page))), pages.line]
+    return [searched, h("div", { class: "empty" }, h("p", {}, hasMore ? "No matches so far. Older searches further." : isFiltered ? "No matching messages." : "No messages."),
+      !isFiltered && button("Push a test message", () => pushMessage(page))), cut, line]
   })
   const pages = turner(load)
 
@@ -116,13 +139,14 @@ function logMessages(page) {
 }
 
 function logMessage(m) {
-  const { consumedBy, totalGroups } = m.busStatus
-  const told = STATUSES.find(([value]) => value === m.status)?.[1] ?? m.status
+  const { status, consumedBy, leasedBy, checkedGroups, totalGroups, leaseExpiresAt } = m.consumption
+  const told = STATUSES.find(([value]) => value === status)?.[1] ?? "Unknown"
+  const groups = checkedGroups < totalGroups ? `${count(checkedGroups)} checked groups (the log has ${count(totalGroups)})` : plural(totalGroups, "group")
   return h("li", { class: "message" },
     h("header", {}, h("code", {}, named(m.transactionId)), h("span", {}, "in ", named(m.partition)), h("span", {}, "pushed ", moment(m.createdAt)),
-      h("span", { class: `badge ${STATUS_KINDS[m.status] ?? ""}` }, told),
-      totalGroups > 0 && h("span", {}, `consumed by ${count(consumedBy)} of ${plural(totalGroups, "group")}`),
-      m.leaseExpiresAt && h("span", {}, "leased until ", moment(m.leaseExpiresAt)),
+      h("span", { class: `badge ${STATUS_KINDS[status] ?? ""}` }, told),
+      totalGroups > 0 && h("span", {}, `consumed by ${count(consumedBy)} of ${groups}`),
+      leasedBy > 0 && h("span", {}, `leased by ${plural(leasedBy, "group")} until `, moment(leaseExpiresAt)),
       m.producerSub && h("span", {}, "by ", named(m.producerSub)), m.traceId && h("span", {}, "trace ", named(m.traceId))),
     body(m.text))
 }
@@ -138,16 +162,16 @@ function deadLetters(page) {
     const query = new URLSearchParams({ queue: page.name, limit: DEAD, offset: pages.offset })
     const { messages, total } = await lookAt("/dlq", query, "queen.read.deadLetters")
     if (messages.length === 0 && pages.offset > 0) {        // the last ones of the last page are gone
-      pages.offset = 0
+      pages.reset()
       return load()
     }
     purge.hidden = total === 0
-    pages.show(DEAD, pages.offset + messages.length < total)
+    const end = pages.offset + messages.length
     if (messages.length === 0) {
       return [h("div", { class: "empty" }, h("p", {}, "No dead letters. Messages that exceed the retry limit stay here until you retry or delete them."))]
     }
     return [h("p", { class: "muted small" }, `${plural(total, "dead letter")}, newest first`),
-      h("ol", {}, messages.map((m) => deadLetter(page, m))), pages.line]
+      h("ol", {}, messages.map((m) => deadLetter(page, m))), pages.line(end < total ? end : null)]
   })
   const pages = turner(load)
   purge.hidden = true
@@ -165,15 +189,16 @@ function deadLetter(page, m) {
       button("Delete…", () => deleteDead(page, m), "danger plain")))
 }
 
-const messageAt = (m) => `/messages/${inPath(m.partitionId)}/${inPath(m.transactionId)}`
+// A message has a dead letter for each time that a group gave it up.
+
+const deadLetterAt = (m, action = "") => `/messages/${inPath(m.partitionId)}/${inPath(m.transactionId)}${action}?deadLetterId=${m.deadLetterId}`
 
 function pushAgain(page, m) {
   confirmIn({
     title: "Redrive this message?", action: "Redrive", kind: "first",
-    inside: h("p", {}, "The message is appended to its partition with a new transaction ID, and every group receives it. Its dead letter is removed. "
-                       + "If it failed in several groups, only the newest dead letter is removed."),
+    inside: h("p", {}, "The message is appended to its partition with a new transaction ID, and every group receives it. This dead letter is removed."),
     async submit() {
-      const { newTransactionId } = await queen("POST", `${messageAt(m)}/retry`, "queen.use.retryMessage", { body: {} })
+      const { newTransactionId } = await queen("POST", deadLetterAt(m, "/retry"), "queen.use.retryMessage", { body: {} })
       say(`Message requeued as ${newTransactionId}.`)
       page.again()
     },
@@ -183,9 +208,9 @@ function pushAgain(page, m) {
 function deleteDead(page, m) {
   confirmIn({
     title: "Delete the dead letter?", action: "Delete dead letter",
-    inside: h("p", {}, "This deletes the message's dead letters for all groups and cannot be undone. The message stays in the log until it expires."),
+    inside: h("p", {}, "This cannot be undone. The message stays in the log until it expires."),
     async submit() {
-      await queen("DELETE", messageAt(m), "queen.use.deleteMessage")
+      await queen("DELETE", deadLetterAt(m), "queen.use.deleteMessage")
       say("Dead letter deleted.")
       page.again()
     },

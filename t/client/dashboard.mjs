@@ -24,6 +24,7 @@ import { inbox } from "./dashboard/inbox.mjs"
 import { finished, jobOptions, projectSchedules, unfinished } from "./dashboard/jobs.mjs"
 import { keyboard } from "./dashboard/keyboard.mjs"
 import { late } from "./dashboard/late.mjs"
+import { logDeadLetters, logListing, logPartitions, logRates, logStatuses } from "./dashboard/log_page.mjs"
 import { logs, logsReadable } from "./dashboard/logs.mjs"
 import { moves } from "./dashboard/moves.mjs"
 import { jobSummaries, namedJobs, packages } from "./dashboard/named_jobs.mjs"
@@ -59,6 +60,10 @@ try {
   await Promise.all(Array.from({ length: Math.min(4, availableParallelism()) }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())
   }))
+  // The story "logs" pauses the pops of the one project that has logs, so these run after it.
+  for (const [name, play] of Object.entries({ logStatuses, logListing, logPartitions, logDeadLetters, logRates })) {
+    if (!only || only.includes(name)) await browser.play(name, play)
+  }
   // These change Redis's settings, its clock or the diagnostics, so they run alone.
   for (const [name, play] of Object.entries({ diagnostics, away, fullProject, stoppedWorker, retention, spool })) {
     if (!only || only.includes(name)) await browser.play(name, play)

@@ -129,7 +129,7 @@ export async function views(t) {
   await t.queen("GET", "/pop/queue/long?consumerGroup=reader&autoAck=true&batch=12")
   await t.visit(page, "#/logs/long")
   await messages.getByLabel("Status").selectOption("completed")
-  await messages.getByText("Searched the newest 250 of the log's 250 messages: 12 matches.").waitFor()
+  await messages.getByText("Searched messages 1–248: 10 matches.").waitFor()
   await press(messages, "Older")
   await messages.getByRole("button", { name: "Newer" }).waitFor()
   t.is(await messages.locator("pre.text").allTextContents(), ["1", "0"], "a log's status filter finds and pages the oldest messages")

@@ -58,8 +58,7 @@ export async function logs(t) {
   await consume(t, "shop.orders", "billing", null)
   await row("billing").getByRole("button", { name: "Partitions" }).click()
   await dialog(page).getByText("leased", { exact: true }).waitFor()
-  await dialog(page).getByText("1 of 1 partition read by this group, highest lag first. 1 leased.").or(
-    dialog(page).getByText("2 of 2 partitions read by this group, highest lag first. 1 leased.")).waitFor()
+  await dialog(page).getByText(/^Lag 14 in [23] partitions, 1 leased\.$/).waitFor()
   t.ok(true, "so is its lease")
   await inDialog(page, "Close").click()
 
