@@ -168,7 +168,7 @@ _queuectl() {
             *'logs group'|*'logs seek'|*'logs delete-group')
                 case $arguments$command in
                     0*)                     value=groups ;;
-                    1*seek|1*delete-group)  value=logs ;;
+                    1*)                     value=logs ;;
                 esac ;;
             *'logs configure'|*'logs get'|*'logs delete'|\
             *'logs push'|*'logs pop'|*'logs groups'|*'logs messages'|\

@@ -124,8 +124,8 @@ is($r->{json}[0]{name}, 'kept', 'each a queue');
 
 $q->push('orders', { partition => "p$_", payload => $_ }, $_) for 1 .. 3;
 $r = logs(qw/get orders/);
-like($r->{out}, qr/^Partitions +4\nMessages +6\nPending +6\nDead-lettered +0$/m, 'its totals');
-like($r->{out}, qr/^PARTITION .*^Default +3 +3 +20\S+Z +20\S+Z +-$/ms,
+like($r->{out}, qr/^Partitions +4\nMessages +6\nDead-lettered +0$/m, 'its totals');
+like($r->{out}, qr/^PARTITION .*^Default +3 +20\S+Z +20\S+Z$/ms,
      'its partitions');
 $r = logs(qw/get orders --partitions 2/);
 like($r->{err}, qr/showing 2 of 4 partitions/, 'some of them');
@@ -235,7 +235,7 @@ sub dead { $q->get('dlq', queue => $_[0])->{json}{total} }
 
 bury('jobs', map +{ payload => $_, transactionId => "a/$_: " }, 1 .. 3);
 $r = logs(qw/dead jobs/);
-like($r->{out}, qr/^Group +g\nFailed +20\S+Z\nError +why\\u001b\[1m\nRetries +0\nLetter +\S+:a%2F3%3A%20\nPayload +3$/m,
+like($r->{out}, qr/^Group +g\nFailed +20\S+Z\nError +why\\u001b\[1m\nRetries +0\nLetter +\S+:a%2F3%3A%20:3\nPayload +3$/m,
      'a dead letter');
 is(logs(qw/dead jobs --limit 2/)->{err}, "queuectl: showing 2 of 3; use --limit N for more\n",
    'some of them');
@@ -263,6 +263,47 @@ is(join(' ', sort { $a <=> $b } map { $_->{data} }
         $q->messages('lots', consumerGroup => 'g', batch => 1000, partitions => 9)),
    join(' ', 1 .. 250), 'all are there again');
 is(logs(qw/retry lots --all/)->{err}, "queuectl: 0 messages pushed again\n", 'none');
+
+# a message with several dead letters
+
+$q->push('twice', 1);
+$q->ack([$q->messages('twice', consumerGroup => $_)], 'dlq') for qw/a b c d/;
+@letters = logs(qw/dead twice/)->{out} =~ /^Letter +(\S+)$/mg;
+logs(qw/retry twice/, $letters[3]);
+logs(qw/purge-dead twice --yes/, $letters[1]);
+is(join(' ', logs(qw/dead twice/)->{out} =~ /^Group +(\S+)$/mg), 'd b', 'only the named letters go');
+logs(qw/purge-dead twice --yes/, $letters[0] =~ s/:\d+$//r);
+is(dead('twice'), 0, 'a letter without its id names all of the message');
+
+# statuses cover all groups, and a list that ends early says so
+
+$q->push('seen', 1 .. 250);
+$q->messages('seen', batch => 250, autoAck => 'true');
+$q->messages('seen', consumerGroup => 'w', batch => 2);
+$r = logs(qw/messages seen --limit 300/);
+is(join(' ', $r->{out} =~ /^Status +(\w+)$/mg) . $r->{err}, 'pending ' x 248 . 'processing processing',
+   'the statuses of more than one response');
+is(logs(qw/messages seen --limit 2/)->{err}, "queuectl: showing the newest 2; use --limit N for more\n", 'a part');
+$q->push('seen', map +{ payload => $_, partition => 'other' }, 1 .. 800);
+like(logs(qw/messages seen --limit 2000 --raw/)->{err}, qr/only 1000 .* use --partition/, 'the limit of several partitions');
+like(logs(qw/group w seen/)->{out}, qr/^seen +other +0 +800 /m, 'a group lags in a partition that it has not read');
+like(logs(qw/configure seen --lease-time 0/)->{out}, qr/^Lease time +1m$/m, 'a lease time of 0 is 60 seconds');
+
+# pops without a group
+
+$q->push('plain', 1);
+$r = logs(qw/pop plain/);
+
+my @shown = ($r, logs(qw/ack --dlq/, $r->{out} =~ /^Handle +(\S+)$/m),
+             logs(qw/dead plain --group/, '(no group)'), logs(qw/get plain/),
+             logs('group', '(no group)', 'plain'), logs('seek', '(no group)', qw/plain --to end/),
+             logs(qw/delete-group __QUEUE_MODE__ plain --yes/));
+
+like($shown[2]{out}, qr/^Group +\(no group\)$/m, 'the handle works, and the shown name selects the group');
+like($shown[3]{out}, qr/^\(no group\) +plain /m, 'a table has that name');
+unlike(join('', map { $_->{out} . $_->{err} } @shown), qr/QUEUE_MODE/, "the API's name is never shown");
+is_deeply($q->get('consumer-groups', queue => 'plain')->{json}, [], 'but is accepted, and the seek created no other group');
+is(logs(qw/dead plain --json/)->{json}[0]{consumerGroup}, '__QUEUE_MODE__', "JSON is the API's");
 
 # some are gone by the time that it comes to them
 

@@ -23,6 +23,11 @@
     { "text", 0, QUEUECTL_SWITCH, NULL,                                       \
       "Like --raw, but decode JSON strings to plain text" }
 
+/* the group of pops without one, in the API and as it is shown and typed */
+
+#define QUEUECTL_LOGS_QUEUE_MODE  "__QUEUE_MODE__"
+#define QUEUECTL_LOGS_NO_GROUP    "(no group)"
+
 /* a timestamp before all messages */
 
 #define QUEUECTL_LOGS_BEGINNING  "1970-01-01T00:00:00Z"
@@ -51,6 +56,11 @@ void queuectl_logs_cell(queuectl_table_t *t, queuectl_span_t object,
     const char *name);
 void queuectl_logs_seconds(queuectl_table_t *t, queuectl_span_t object,
     const char *name);
+
+/* Translate a group's name to and from the API's.  NULL stays NULL. */
+
+const char *queuectl_logs_api_group(const char *typed);
+const char *queuectl_logs_shown_group(const char *name);
 
 /* a row of a label and such a cell */
 

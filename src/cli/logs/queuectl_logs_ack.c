@@ -46,7 +46,7 @@ const queuectl_command_t  queuectl_logs_ack_commands[] = {
       "partition. A failed message blocks later ones. Pass \"-\" to read\n"
       "handles, or the output of logs pop --json, from stdin, one per line.\n"
       "A handle is partitionId:leaseId:consumerGroup:transactionId, with\n"
-      "each part percent-encoded.\n\n"
+      "each part percent-encoded. The group is empty for a pop without one.\n\n"
       "  queuectl logs ack 66d38ac9-...:01a22dbd-...:billing:order-1\n"
       "  queuectl logs ack \"$HANDLE\" --failed --error 'no such account'\n"
       "  queuectl logs ack - < messages.jsonl\n",

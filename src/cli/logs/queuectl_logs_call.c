@@ -111,3 +111,19 @@ queuectl_logs_field(queuectl_table_t *t, const char *label,
     queuectl_table_add(t, label);
     queuectl_logs_cell(t, object, name);
 }
+
+
+const char *
+queuectl_logs_api_group(const char *typed)
+{
+    return typed && strcmp(typed, QUEUECTL_LOGS_NO_GROUP) == 0
+           ? QUEUECTL_LOGS_QUEUE_MODE : typed;
+}
+
+
+const char *
+queuectl_logs_shown_group(const char *name)
+{
+    return name && strcmp(name, QUEUECTL_LOGS_QUEUE_MODE) == 0
+           ? QUEUECTL_LOGS_NO_GROUP : name;
+}

@@ -175,7 +175,13 @@ queuectl_logs_groups_row(queuectl_t *q, queuectl_span_t group,
         return;
     }
 
-    queuectl_logs_cell(table, group, "name");
+    if (queuectl_json_member_is(group, "name", QUEUECTL_LOGS_QUEUE_MODE)) {
+        queuectl_table_add(table, QUEUECTL_LOGS_NO_GROUP);
+
+    } else {
+        queuectl_logs_cell(table, group, "name");
+    }
+
     queuectl_logs_cell(table, group, "queueName");
     queuectl_logs_cell(table, group, "members");
     queuectl_logs_cell(table, group, "partitionsWithLag");

@@ -8,6 +8,9 @@
 #include <string.h>
 
 
+#define QUEUECTL_LOGS_GROUP_PARTITIONS  1000    /* of a response */
+
+
 static queuectl_exit_e queuectl_logs_groups(queuectl_t *q);
 static queuectl_exit_e queuectl_logs_group(queuectl_t *q);
 static void queuectl_logs_group_queue(queuectl_span_t name,
@@ -38,12 +41,14 @@ const queuectl_command_t  queuectl_logs_groups_commands[] = {
       "List consumer groups and their lag",
       "Prints one row per group and queue. LAGGING counts the partitions\n"
       "with unconsumed messages. LAG counts those messages, and TIME LAG is\n"
-      "the age of the oldest. Pops without a group appear as __QUEUE_MODE__.\n",
+      "the age of the oldest. Pops without a group appear as \"(no group)\",\n"
+      "which the other commands accept as GROUP.\n",
       queuectl_logs_groups_flags, queuectl_logs_groups },
 
-    { "logs", "group", "GROUP", 1, 1, QUEUECTL_LOGS_API,
+    { "logs", "group", "GROUP [QUEUE]", 1, 2, QUEUECTL_LOGS_API,
       "Show a consumer group by queue and partition",
-      NULL, NULL, queuectl_logs_group },
+      "Lists the partitions that the group has read or lags in, up to 1,000.\n",
+      NULL, queuectl_logs_group },
 
     { "logs", "seek", "GROUP QUEUE", 2, 2, QUEUECTL_LOGS_API,
       "Move a consumer group's offset",
@@ -75,6 +80,7 @@ queuectl_logs_groups(queuectl_t *q)
 static queuectl_exit_e
 queuectl_logs_group(queuectl_t *q)
 {
+    int                is_full;
     queuectl_buf_t     path;
     queuectl_exit_e    rc;
     queuectl_span_t    name = { 0 }, queue, partitions;
@@ -82,11 +88,14 @@ queuectl_logs_group(queuectl_t *q)
     queuectl_answer_t  a;
 
     static const char *const  headings[] = {
-        "QUEUE", "PARTITION", ">CONSUMED", ">LAG", ">TIME LAG", "LEASED",
+        "QUEUE", "PARTITION", ">OFFSET", ">LAG", ">TIME LAG", "LEASED",
         "LAST CONSUMED"
     };
 
-    queuectl_logs_path(&path, "consumer-groups/", q->arguments[0], NULL);
+    queuectl_logs_path(&path, "consumer-groups/",
+                       queuectl_logs_api_group(q->arguments[0]), NULL);
+    queuectl_path_query(&path, "queue",
+                        q->narguments == 2 ? q->arguments[1] : NULL);
     rc = queuectl_call(q, "GET", &path, NULL, &a);
 
     queuectl_table_init(&table, headings, 7);
@@ -113,7 +122,7 @@ queuectl_logs_group(queuectl_t *q)
     if (rc == QUEUECTL_OK && name.data == NULL) {
         queuectl_error("Group not found: %s\n"
                        "To list the groups: queuectl logs groups",
-                       q->arguments[0]);
+                       queuectl_logs_shown_group(q->arguments[0]));
         rc = QUEUECTL_NOT_FOUND;
     }
 
@@ -121,7 +130,14 @@ queuectl_logs_group(queuectl_t *q)
         queuectl_out_json(a.json);
     }
 
+    is_full = (table.cells.n > 7 * (QUEUECTL_LOGS_GROUP_PARTITIONS - 1));
     queuectl_table_end(q, &table);
+
+    if (is_full) {
+        queuectl_note(q, "only %d partitions can be listed%s",
+                      QUEUECTL_LOGS_GROUP_PARTITIONS,
+                      q->narguments == 2 ? "" : "; pass QUEUE to list one queue's");
+    }
 
     queuectl_http_free(&a);
 
@@ -172,7 +188,8 @@ queuectl_logs_seek(queuectl_t *q)
 
     if (rc == QUEUECTL_OK) {
         queuectl_buf_text(&body, "}");
-        queuectl_logs_path(&path, "consumer-groups/", q->arguments[0],
+        queuectl_logs_path(&path, "consumer-groups/",
+                           queuectl_logs_api_group(q->arguments[0]),
                            "/queues/", q->arguments[1],
                            partition ? "/partitions/" : "/seek", partition,
                            "/seek", NULL);
@@ -180,7 +197,8 @@ queuectl_logs_seek(queuectl_t *q)
     }
 
     if (rc == QUEUECTL_OK && !q->json) {
-        queuectl_note(q, "moved the offset of %s", q->arguments[0]);
+        queuectl_note(q, "moved the offset of %s",
+                      queuectl_logs_shown_group(q->arguments[0]));
     }
 
     queuectl_buf_free(&body);
@@ -228,26 +246,28 @@ queuectl_logs_seek_body(queuectl_t *q, queuectl_buf_t *body)
 static queuectl_exit_e
 queuectl_logs_delete_group(queuectl_t *q)
 {
-    const char         *queue;
+    const char         *group, *queue;
     queuectl_buf_t      path;
     queuectl_exit_e     rc;
 
+    group = queuectl_logs_shown_group(q->arguments[0]);
     queue = q->narguments == 2 ? q->arguments[1] : NULL;
 
     rc = queuectl_confirm(q, "Delete the offsets of group %s %s%s of %s?",
-                          q->arguments[0], queue ? "in " : "in all queues",
+                          group, queue ? "in " : "in all queues",
                           queue ? queue : "", queuectl_scope_name(q));
 
     if (rc != QUEUECTL_OK) {
         return rc;
     }
 
-    queuectl_logs_path(&path, "consumer-groups/", q->arguments[0],
+    queuectl_logs_path(&path, "consumer-groups/",
+                       queuectl_logs_api_group(group),
                        queue ? "/queues/" : "", queue, NULL);
     rc = queuectl_logs_do(q, "DELETE", &path, NULL);
 
     if (rc == QUEUECTL_OK && !q->json) {
-        queuectl_note(q, "deleted group %s", q->arguments[0]);
+        queuectl_note(q, "deleted group %s", group);
     }
 
     return rc;

@@ -37,6 +37,15 @@ queuectl_logs_word(queuectl_span_t message, const char *const *names, int n,
         queuectl_buf_clear(&text);
         ok = queuectl_json_member_text(message, names[i], &text);
 
+        /* the API reads an empty group as the default one */
+
+        if (strcmp(names[i], "consumerGroup") == 0
+            && queuectl_json_member_is(message, names[i],
+                                       QUEUECTL_LOGS_QUEUE_MODE))
+        {
+            queuectl_buf_clear(&text);
+        }
+
         queuectl_buf_text(word, i ? between : "");
         queuectl_logs_encode(word, &text);
     }
@@ -72,8 +81,16 @@ queuectl_logs_handle(queuectl_span_t message, queuectl_buf_t *handle)
 int
 queuectl_logs_letter(queuectl_span_t message, queuectl_buf_t *letter)
 {
-    return queuectl_logs_word(message, queuectl_logs_letter_names, 2, ":",
-                              letter);
+    int        ok;
+    long long  id;
+
+    ok = queuectl_logs_word(message, queuectl_logs_letter_names, 2, ":", letter);
+
+    if (queuectl_json_member_number(message, "deadLetterId", &id)) {
+        queuectl_buf_print(letter, ":%lld", id);
+    }
+
+    return ok;
 }
 
 
@@ -81,11 +98,16 @@ int
 queuectl_logs_letter_path(queuectl_span_t message, const char *rest,
     queuectl_buf_t *path)
 {
-    int  ok;
+    int        ok;
+    long long  id;
 
     queuectl_logs_path(path, "messages/", NULL);
     ok = queuectl_logs_word(message, queuectl_logs_letter_names, 2, "/", path);
     queuectl_buf_text(path, rest);
+
+    if (queuectl_json_member_number(message, "deadLetterId", &id)) {
+        queuectl_buf_print(path, "?deadLetterId=%lld", id);
+    }
 
     if (!ok) {
         queuectl_buf_free(path);
@@ -99,10 +121,14 @@ int
 queuectl_logs_letter_named(const char *letter, const char *rest,
     queuectl_buf_t *path)
 {
-    int             i, ok;
-    queuectl_buf_t  parts[2] = { 0 };
+    int             i, ok, has_id;
+    queuectl_buf_t  parts[3] = { 0 };
 
-    ok = queuectl_logs_handle_read(letter, 2, parts);
+    /* without its id, a letter names the message */
+
+    has_id = (strchr(letter, ':') != strrchr(letter, ':'));
+    ok = queuectl_logs_handle_read(letter, 2 + has_id, parts)
+         && (!has_id || parts[2].len);
 
     if (ok) {
         queuectl_logs_path(path, "messages", NULL);
@@ -114,10 +140,12 @@ queuectl_logs_letter_named(const char *letter, const char *rest,
         }
 
         queuectl_buf_text(path, rest);
+        queuectl_path_query(path, "deadLetterId", parts[2].data);
     }
 
     queuectl_buf_free(&parts[0]);
     queuectl_buf_free(&parts[1]);
+    queuectl_buf_free(&parts[2]);
 
     return ok;
 }

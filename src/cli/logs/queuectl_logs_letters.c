@@ -56,7 +56,7 @@ const queuectl_command_t  queuectl_logs_letters_commands[] = {
       "The messages get new transaction ids and are delivered to all "
       "groups.\n\n"
       "  queuectl logs retry orders --all\n"
-      "  queuectl logs retry orders 66d38ac9-...:order-1\n",
+      "  queuectl logs retry orders 66d38ac9-...:order-1:7\n",
       queuectl_logs_retry_flags, queuectl_logs_retry },
 
     { "logs", "purge-dead", "QUEUE [LETTER...]", 1, -1, QUEUECTL_LOGS_API,
@@ -268,7 +268,7 @@ queuectl_logs_purge_dead(queuectl_t *q)
     queuectl_exit_e    rc;
     queuectl_answer_t  a;
 
-    group = queuectl_text(q, "group");
+    group = queuectl_logs_shown_group(queuectl_text(q, "group"));
 
     if (group && q->narguments > 1) {
         return queuectl_usage(q, "LETTER and --group cannot be combined");
@@ -289,7 +289,7 @@ queuectl_logs_purge_dead(queuectl_t *q)
 
     queuectl_logs_path(&path, "dlq", NULL);
     queuectl_path_query(&path, "queue", q->arguments[0]);
-    queuectl_path_query(&path, "consumerGroup", group);
+    queuectl_path_query(&path, "consumerGroup", queuectl_logs_api_group(group));
 
     rc = queuectl_call(q, "DELETE", &path, NULL, &a);
 

@@ -57,21 +57,51 @@ queuectl_logs_message_fields(queuectl_t *q, queuectl_span_t message)
     queuectl_buf_t   text = { 0 };
     queuectl_span_t  span;
 
-    static const queuectl_message_label_t  labels[] = {
+    static const queuectl_message_label_t  place[] = {
         { "transactionId", "Message" },
         { "partition", "Partition" },
+        { NULL, NULL }
+    };
+
+    static const queuectl_message_label_t  status[] = {
         { "status", "Status" },
+        { NULL, NULL }
+    };
+
+    static const queuectl_message_label_t  origin[] = {
         { "createdAt", "Pushed" },
         { "producerSub", "Producer" },
         { "traceId", "Trace" },
-        { "consumerGroup", "Group" },
+        { NULL, NULL }
+    };
+
+    static const queuectl_message_label_t  failure[] = {
         { "failedAt", "Failed" },
         { "errorMessage", "Error" },
         { "retryCount", "Retries" },
         { NULL, NULL }
     };
 
-    queuectl_message_fields(q, message, labels);
+    queuectl_message_fields(q, message, place);
+
+    /* the message's own status is Queen's, which ignores some consumers */
+
+    queuectl_message_fields(q, queuectl_json_member(message, "consumption", &span)
+                               ? span : message, status);
+    queuectl_message_fields(q, message, origin);
+
+    if (queuectl_json_member_is(message, "consumerGroup",
+                                QUEUECTL_LOGS_QUEUE_MODE))
+    {
+        queuectl_buf_text(&text, QUEUECTL_LOGS_NO_GROUP);
+        queuectl_message_field(q, "Group", queuectl_buf_span(&text));
+
+    } else if (queuectl_json_member_text(message, "consumerGroup", &text)) {
+        queuectl_message_field(q, "Group", queuectl_buf_span(&text));
+    }
+
+    queuectl_buf_clear(&text);
+    queuectl_message_fields(q, message, failure);
 
     if (queuectl_json_member(message, "headers", &span)
         && span.len > sizeof("null") - 1)

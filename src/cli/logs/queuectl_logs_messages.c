@@ -14,7 +14,7 @@ static queuectl_exit_e queuectl_logs_messages(queuectl_t *q);
 static const queuectl_flag_t  queuectl_logs_messages_flags[] = {
     { "partition", 0, QUEUECTL_TEXT, "PARTITION", "Use only this partition" },
     { "limit", 0, QUEUECTL_NUMBER, "N",
-      "Maximum number of messages, 1-200 (default: 10)" },
+      "Maximum number of messages (default: 10)" },
     { "from", 0, QUEUECTL_TEXT, "WHEN",
       "Show only messages pushed at or after this time" },
     QUEUECTL_LOGS_FORM,
@@ -25,8 +25,9 @@ static const queuectl_flag_t  queuectl_logs_messages_flags[] = {
 const queuectl_command_t  queuectl_logs_messages_commands[] = {
     { "logs", "messages", "QUEUE", 1, 1, QUEUECTL_LOGS_API,
       "Show messages without popping them, newest first",
-      "Reads the most recently written partitions. WHEN is a timestamp such\n"
-      "as 2026-08-01T12:00:00Z or an age such as 2h.\n\n"
+      "Status covers all groups. Without --partition, it lists at most 1,000\n"
+      "messages or 4 MiB. WHEN is a timestamp such as 2026-08-01T12:00:00Z or\n"
+      "an age such as 2h.\n\n"
       "  queuectl logs messages orders --partition acct-42 --from 1h\n",
       queuectl_logs_messages_flags, queuectl_logs_messages },
 
@@ -37,23 +38,57 @@ const queuectl_command_t  queuectl_logs_messages_commands[] = {
 static queuectl_exit_e
 queuectl_logs_messages(queuectl_t *q)
 {
-    long long          n;
+    int                has_more, truncated;
+    long long          n, limit, offset, previous;
     queuectl_exit_e    rc;
-    queuectl_answer_t  a = { 0 };
+    queuectl_span_t    pagination;
+    queuectl_answer_t  a;
 
-    n = 0;
     rc = queuectl_logs_message_form(q);
-    rc = rc ? rc : queuectl_logs_messages_page(q, "messages",
-                                        queuectl_number(q, "limit", 10), 0, &a);
-    rc = rc ? rc : queuectl_logs_messages_print(q, a.json, &n);
 
-    if (rc == QUEUECTL_OK && n == 0) {
+    if (rc != QUEUECTL_OK) {
+        return rc;
+    }
+
+    limit = queuectl_number(q, "limit", 10);
+    n = offset = 0;
+    has_more = truncated = 0;
+
+    /* a response ends after 200 messages or 4 MiB */
+
+    do {
+        previous = offset;
+        rc = queuectl_logs_messages_page(q, "messages", limit - n, offset, &a);
+        rc = rc ? rc : queuectl_logs_messages_print(q, a.json, &n);
+
+        if (rc == QUEUECTL_OK) {
+            pagination = queuectl_json_get(a.json, "pagination");
+            has_more = queuectl_json_member_true(pagination, "hasMore");
+            truncated = queuectl_json_member_true(pagination, "truncated");
+            queuectl_json_member_number(pagination, "nextOffset", &offset);
+        }
+
+        queuectl_http_free(&a);
+
+    } while (rc == QUEUECTL_OK && has_more && offset > previous && n < limit
+             && !queuectl_interrupts());
+
+    if (rc != QUEUECTL_OK) {
+        return rc;
+    }
+
+    if (has_more) {
+        queuectl_note(q, "showing the newest %lld; use --limit N for more", n);
+
+    } else if (truncated) {
+        queuectl_note(q, "only %lld of the queue's messages can be listed "
+                         "together; use --partition PARTITION for the others", n);
+
+    } else if (n == 0) {
         queuectl_note(q, "no messages");
     }
 
-    queuectl_http_free(&a);
-
-    return rc;
+    return QUEUECTL_OK;
 }
 
 
@@ -76,7 +111,8 @@ queuectl_logs_messages_page(queuectl_t *q, const char *kind, long long limit,
     queuectl_logs_path(&path, kind, NULL);
     queuectl_path_query(&path, "queue", q->arguments[0]);
     queuectl_path_query(&path, "partition", queuectl_text(q, "partition"));
-    queuectl_path_query(&path, "consumerGroup", queuectl_text(q, "group"));
+    queuectl_path_query(&path, "consumerGroup",
+                        queuectl_logs_api_group(queuectl_text(q, "group")));
     queuectl_path_query(&path, "from", time.len ? time.data
                                                 : QUEUECTL_LOGS_BEGINNING);
     queuectl_buf_print(&path, "&limit=%lld&offset=%lld", limit, offset);

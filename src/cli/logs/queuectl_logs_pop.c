@@ -30,7 +30,7 @@ static queuectl_exit_e queuectl_logs_pop_messages(queuectl_t *q,
 
 static const queuectl_flag_t  queuectl_logs_pop_flags[] = {
     { "group", 'g', QUEUECTL_TEXT, "GROUP",
-      "Consumer group (default: __QUEUE_MODE__)" },
+      "Consumer group (default: the one that pops without a group share)" },
     { "partition", 0, QUEUECTL_TEXT, "PARTITION", "Use only this partition" },
     { "batch", 0, QUEUECTL_NUMBER, "N",
       "Messages per request, 1-1000 (default: 1; with --all: 1000)" },
@@ -134,7 +134,8 @@ queuectl_logs_pop_path(queuectl_t *q, queuectl_buf_t *path)
                        queuectl_number(q, "batch", all ? 1000 : 1),
                        queuectl_number(q, "partitions", all ? 100 : 1),
                        queuectl_number(q, "lease", 0));
-    queuectl_path_query(path, "consumerGroup", queuectl_text(q, "group"));
+    queuectl_path_query(path, "consumerGroup",
+                        queuectl_logs_api_group(queuectl_text(q, "group")));
 
     return queuectl_logs_pop_from(q, path);
 }

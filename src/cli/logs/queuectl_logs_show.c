@@ -46,7 +46,6 @@ queuectl_logs_show(queuectl_t *q, queuectl_span_t queue)
     if (queuectl_json_member(queue, "totals", &span)) {
         queuectl_logs_field(&t, "Partitions", span, "partitions");
         queuectl_logs_field(&t, "Messages", span, "total");
-        queuectl_logs_field(&t, "Pending", span, "pending");
         queuectl_logs_field(&t, "Dead-lettered", span, "deadLetter");
         queuectl_logs_field(&t, "Total pushed", span, "pushed");
     }
@@ -59,8 +58,9 @@ queuectl_logs_show(queuectl_t *q, queuectl_span_t queue)
 static void
 queuectl_logs_show_options(queuectl_table_t *t, queuectl_span_t options)
 {
-    int     retention, dead, sealed;
-    size_t  i;
+    int        retention, dead, sealed;
+    size_t     i;
+    long long  lease;
 
     static const struct {
         const char  *option;
@@ -85,6 +85,12 @@ queuectl_logs_show_options(queuectl_table_t *t, queuectl_span_t options)
         if (i >= 5 && !retention) {
             queuectl_table_add(t, "off");
 
+        } else if (i == 0
+                   && queuectl_json_member_number(options, "leaseTime", &lease)
+                   && lease == 0)
+        {
+            queuectl_table_seconds(t, 60);    /* as the server reads it */
+
         } else {
             queuectl_logs_seconds(t, options, times[i].option);
         }
@@ -106,25 +112,25 @@ queuectl_logs_show_partitions(queuectl_t *q, queuectl_span_t queue)
     queuectl_span_t   partitions, item = { 0 }, stats;
     queuectl_table_t  t;
 
+    /* lags and leases belong to a group, so "logs group" has them */
+
     static const char *const  headings[] = {
-        "PARTITION", ">MESSAGES", ">PENDING", "OLDEST", "NEWEST", "LEASED UNTIL"
+        "PARTITION", ">MESSAGES", "OLDEST", "NEWEST"
     };
 
     if (!queuectl_json_member(queue, "partitions", &partitions)) {
         return;
     }
 
-    queuectl_table_init(&t, headings, 6);
+    queuectl_table_init(&t, headings, 4);
 
     for (shown = 0; queuectl_json_next(partitions, &item); shown++) {
         stats = queuectl_json_get(item, "stats");
 
         queuectl_logs_cell(&t, item, "name");
         queuectl_logs_cell(&t, stats, "total");
-        queuectl_logs_cell(&t, stats, "pending");
         queuectl_logs_cell(&t, item, "oldestMessage");
         queuectl_logs_cell(&t, item, "newestMessage");
-        queuectl_logs_cell(&t, item, "leasedUntil");
     }
 
     if (shown) {
