@@ -73,7 +73,7 @@ __DATA__
 
 === TEST 5: dead letters: an invalid deadLetterId is rejected, and an unknown one is not found
 --- request eval
-my $message = '/api/v1/messages/00000000-0000-8000-8000-000000000000/t';
+my $message = '/api/v1/messages/00000000-0000-8000-8000-00000057906a/t';
 [map { ("POST $message/retry?deadLetterId=$_", "DELETE $message?deadLetterId=$_") } '', 0, 'x', 7]
 --- error_code eval: [(400) x 6, 404, 404]
 --- response_body_like eval

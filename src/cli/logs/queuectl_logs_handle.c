@@ -128,7 +128,8 @@ queuectl_logs_letter_named(const char *letter, const char *rest,
 
     has_id = (strchr(letter, ':') != strrchr(letter, ':'));
     ok = queuectl_logs_handle_read(letter, 2 + has_id, parts)
-         && (!has_id || parts[2].len);
+         && (!has_id || (parts[2].len
+                         && strspn(parts[2].data, "0123456789") == parts[2].len));
 
     if (ok) {
         queuectl_logs_path(path, "messages", NULL);
