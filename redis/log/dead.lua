@@ -284,7 +284,9 @@ function LogDead.log_delete_dead(root, args)
     local numbers = chosen_rows(t, args)
     local rows = LogDead.dead_rows(t, { unpack(numbers, 1, PAGE) }, 0)
 
-    LogDead.drop_rows(t, rows)
+    if rows[1] then
+        LogDead.drop_rows(t, rows)
+    end
 
     return #rows
 end

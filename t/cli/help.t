@@ -195,8 +195,8 @@ for my $what ('group', 'seek', 'delete-group', 'pop clicks --all --group', 'dead
        "groups: $what");
 }
 
-is(complete('logs', $_, 'bill', 'cl'), 'clicks clocks', "$_: of a log") for qw/seek delete-group/;
-is(complete(qw/logs group bill/, ''), '', 'one is enough');
+is(complete('logs', $_, 'bill', 'cl'), 'clicks clocks', "$_: of a log") for qw/group seek delete-group/;
+is(complete(qw/logs group bill clicks/, ''), '', 'one is enough');
 is(complete('logs', split(/ /), '--partition', 'ac'), 'acct-1 acct-2', "partitions: $_")
     for 'push clicks', 'pop clicks', 'messages clicks', 'seek bill clicks';
 is(complete(qw/logs push --partition/, ''), '', 'of no log: none');
