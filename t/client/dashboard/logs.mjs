@@ -307,7 +307,7 @@ export async function logsReadable(t) {
     ]) {
       await where.getByRole("button", { name }).first().click()
       await dialog(page).waitFor()
-      if (name === "Partitions") await dialog(page).locator("tbody tr").waitFor()
+      if (name === "Partitions") await dialog(page).locator("tbody tr").nth(1).waitFor()
       if (view === "phone" || name === "Partitions") await check(what)
       await page.keyboard.press("Escape")
       await dialog(page).waitFor({ state: "detached" })
