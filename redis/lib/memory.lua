@@ -116,13 +116,18 @@ function Memory.collect_garbage()
 end
 
 
--- Whether Redis has a volatile-* policy, or its policy is unknown.
-function Memory.may_evict()
+function Memory.refresh_if_old()
     local age = Context.now() - policy_read_at
 
     if age >= POLICY_LIFETIME or age < 0 then
         Memory.refresh()
     end
+end
+
+
+-- Whether Redis has a volatile-* policy, or its policy is unknown.
+function Memory.may_evict()
+    Memory.refresh_if_old()
 
     return cache_share ~= 0
 end

@@ -11,6 +11,7 @@ local Folders, Count = require('backlog.folders'), require('queue.count')
 local Estimate, Queue = require('queue.estimate'), require('queue.queue')
 local Facts, Verdict = require('problems.facts'), require('problems.verdict')
 local Failing, PushRepair = require('push.failing'), require('push.subscription_repair')
+local Shared = require('problems.shared')
 local min = math.min
 
 local MAX_ROWS = 100
@@ -28,7 +29,7 @@ local function push_columns(subscription, push)
 end
 
 
-local function status_row(plan, name)
+local function status_row(plan, name, shared)
     local subscription = PushRepair.find_push(plan.root, plan.q)
 
     if subscription then
@@ -41,7 +42,7 @@ local function status_row(plan, name)
     Lib.extend(row, subscription and push_columns(subscription, queue.push) or NO_PUSH)
     Lib.append(row, QueueSize.queue_bytes(plan), Folders.queue_bytes(plan), queue.expires_in)
 
-    return Verdict.append(row, queue)
+    return Verdict.append(row, queue, shared)
 end
 
 
@@ -55,15 +56,15 @@ Status.queue_count = Queue.with_settings(function(root, _, plan, settings)
         return Facts.read(plan, counts, Metrics.subscription_of(plan))
     end)
 
-    return Verdict.append(reply, queue or Facts.read(plan, counts))
+    return Verdict.append(reply, queue or Facts.read(plan, counts), Shared.problem(root))
 end)
 
 
-local function queue_row(root, queue_id)
+local function queue_row(root, queue_id, shared)
     local plan = Keys.own_plan(root, Records.read_state(root, queue_id,
                                                         Keys.read_plan))
 
-    return plan and status_row(plan, plan.name)
+    return plan and status_row(plan, plan.name, shared)
 end
 
 
@@ -71,10 +72,10 @@ end
 -- Returns rows for the first queues: at least one, at most 100.  The name is
 -- empty if a queue is deleted or damaged.
 function Status.queue_status(root, args)
-    local reply = {}
+    local reply, shared = {}, Shared.problem(root)
 
     for index = 1, min(#args, MAX_ROWS) do
-        local _, row = Report.attempt(queue_row, root, args[index])
+        local _, row = Report.attempt(queue_row, root, args[index], shared)
 
         Lib.extend(reply, row or UNREADABLE)
 
@@ -91,7 +92,7 @@ end
 -- Errors: NOSUB.
 Status.sub_count = Catalog.handler('subscription', Catalog.find,
                                    function(root, _, record)
-    return status_row(Sub.sub_plan(root, record.id), record.name)
+    return status_row(Sub.sub_plan(root, record.id), record.name, Shared.problem(root))
 end)
 
 
@@ -99,6 +100,7 @@ end)
 -- At most 100.  One of an unknown format is omitted and reported.
 function Status.sub_count_list(root, args)
     local limit, cache, cut_short = args.limit, {}, false
+    local shared = Shared.problem(root)
 
     local function append(reply, name)
         if reply[2] and Context.spent() then
@@ -111,7 +113,7 @@ function Status.sub_count_list(root, args)
                      and Sub.sub_plan(root, id)
 
         if plan then
-            Lib.extend(reply, status_row(plan, name))
+            Lib.extend(reply, status_row(plan, name, shared))
         end
 
         return plan

@@ -4,15 +4,24 @@
 local Verdict = ...
 local Lib, Rules = require('lib.lib'), require('problems.rules')
 
+local ERROR, FIRST = 0, 0       -- a severity, and the order within it
 
--- queue is the result of Facts.read().  Returns reply.
-function Verdict.append(reply, queue)
+
+-- queue is the result of Facts.read(), and the optional shared that of Shared.problem().
+-- Returns reply.
+function Verdict.append(reply, queue, shared)
     local change, found = queue.change_per_minute, {}
 
     Lib.append(reply, queue.id, queue.topic, queue.push and 1 or 0, queue.last_expired,
                change and 1 or 0, math.floor((change or 0) * 10 + 0.5), 0)
 
     local count_at = #reply
+
+    if shared then
+        reply[count_at] = 1
+        Lib.append(reply, shared.code, shared.title, ERROR, FIRST, 'shared', shared.message,
+                   shared.advice, 0)
+    end
 
     for order, row in ipairs(Rules.LIST) do
         local code, title, severity, rule, scope = unpack(row)

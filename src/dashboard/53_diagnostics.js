@@ -10,6 +10,7 @@ let diagnosedSession = null
 let diagnosticsAvailable = false
 let diagnosticsShown = "[]"
 let diagnosticsTimer = 0
+let showsSharedProblem = false
 
 /** @param {Diagnostic} finding */
 function diagnosticItem({ check, level, shard, message, fix }) {
@@ -53,6 +54,18 @@ async function loadDiagnostics() {
     diagnosticsAvailable = false
     showDiagnostics([])
   }
+}
+
+/**
+ * The banner has the cause of a shared problem, so it reloads when one begins or ends. It is not polled as often as the pages,
+ * because each request makes the server inspect Redis.
+ * @param {boolean} isShown whether the page now shows a shared problem
+ */
+function syncDiagnostics(isShown) {
+  if (isShown === showsSharedProblem) return
+  showsSharedProblem = isShown
+  clearTimeout(diagnosticsTimer)
+  diagnosticsTimer = window.setTimeout(loadDiagnostics)
 }
 
 /**

@@ -2,7 +2,7 @@
 // The last ones change or stop Redis, so they run alone. Environment: URL, CHROMIUM, MODULES,
 // KEY (may all), LIMITED (may little), READER (may look at logs alone), BACKLOG (the queues_backlog_path), SPOOL (the queues_spool),
 // NO_PEEK (may only get queues), WEBHOOK_SECRET, APP_IS_UP (the inbox's application fails until this file exists),
-// ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, REDIS_CLOCK, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
+// ENDPOINT_CERTIFICATE, ENDPOINT_KEY, REDIS_PID, REDIS_SOCKET, REDIS_SOCKETS (of all primaries), REDIS_CLOCK, SHOTS (a folder for pictures, to be looked at; may be missing), ONLY (names
 // of stories, with commas; all where it is missing), WAITING_RETRIES (the size of twoCauses; default: 1100).
 // Lines "ok - what" and "not ok - what" tell how it went.
 
@@ -19,6 +19,7 @@ import { gates } from "./dashboard/gates.mjs"
 import { diagnostics } from "./dashboard/diagnostics.mjs"
 import { readable } from "./dashboard/readable.mjs"
 import { reading } from "./dashboard/hostile.mjs"
+import { sendsRejected } from "./dashboard/health.mjs"
 import { history } from "./dashboard/history.mjs"
 import { inbox } from "./dashboard/inbox.mjs"
 import { finished, jobOptions, projectSchedules, unfinished } from "./dashboard/jobs.mjs"
@@ -65,7 +66,7 @@ try {
     if (!only || only.includes(name)) await browser.play(name, play)
   }
   // These change Redis's settings, its clock or the diagnostics, so they run alone.
-  for (const [name, play] of Object.entries({ diagnostics, away, fullProject, stoppedWorker, retention, spool })) {
+  for (const [name, play] of Object.entries({ sendsRejected, diagnostics, away, fullProject, stoppedWorker, retention, spool })) {
     if (!only || only.includes(name)) await browser.play(name, play)
   }
 } finally {

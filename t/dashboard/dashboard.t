@@ -50,6 +50,7 @@ my $p = NgxQueues::Push->new(workers => 2,
     keys => [sha256_hex($limited)
              . ' limited queues.get,queues.messages.peek o/rights/seen',
              sha256_hex($no_peek) . ' no-peek queues.get o/namedJobs/*',
+             sha256_hex('qk_tenant') . ' tenant queues.*,pubsub.* o/sendsRejected/*',
              sha256_hex('qk_lister') . ' lister queues.list o/unchecked/*',
              sha256_hex($reader) . ' reader queen.read.queues o/logs/*'],
     server => 'location /dashboard/ { queues_dashboard; }'
@@ -80,6 +81,7 @@ stories_ok('dashboard.mjs', $s, LIMITED => $limited, NO_PEEK => $no_peek,
     ENDPOINT_CERTIFICATE => $files->{certificate}, ENDPOINT_KEY => $files->{key},
     REDIS_PID => join(' ', map { $_->pid } $s->redis->primaries),
     REDIS_SOCKET => ($s->redis->primaries)[0]->socket,
+    REDIS_SOCKETS => join(' ', map { $_->socket } $s->redis->primaries),
     REDIS_CLOCK => { $s->redis->clock->env }->{CLOCK_OFFSET_FILE});
 
 $NgxQueues::CheckLog::moved = 1;    # a group that had a lease was sought

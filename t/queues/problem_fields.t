@@ -23,7 +23,7 @@ add_block_preprocessor(sub {
     $block->set_value(http_config => join "\n",
         $ENV{TEST_NGINX_QUEUES} =~ s{queues_api_keys \S+}
                                     {queues_api_keys $ENV{TEST_NGINX_DIR}/readers;}r,
-        'queues_push off;');
+        'queues_push off;', $block->directives // ());
     $block->set_value(config => 'location /v1/ { queues_api; }');
     $block->set_value(more_headers => "Content-Type: application/json\n"
                       . ($block->more_headers // 'Authorization: Bearer qk_all'));
@@ -81,3 +81,11 @@ Authorization: Bearer qk_lister
 --- error_code eval: [200, 200, 200, 400, 400]
 --- response_body_like eval
 [('invalid') x 3, ('visibilityTimeoutSeconds.*is required') x 2]
+
+=== a problem that the queues share
+--- directives: queues_redis_replicas 9 100ms;
+--- request eval
+["POST $::queues/jobs/messages\n" . '{"body":"two"}', "GET $::queues/other"]
+--- error_code eval: [503, 200]
+--- response_body_like eval
+['unavailable', '"problems":\[\{"code":"sends_rejected",[^}]*"shared":true\},\{"code":"paused",[^}]*"\}\]']

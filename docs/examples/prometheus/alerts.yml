@@ -11,12 +11,16 @@ groups:
     rules:
       # An error is minor only if it has been so for all of the last 5 minutes.
       # For one failing job, the alert lasts until QueuesNeedsAttention takes over.
+      # If a node rejects all sends, QueuesRedisRejectsRequests fires instead of one alert per queue.
       # The clauses with ALERTS only prolong a firing alert, if that job's fourth attempt is late.
       - alert: QueuesFailing
         expr: >
           max by (organization, project, queue, gate, code) (
             max_over_time(queues_problem{severity="error"}[1m])
-            and ignoring (minor) max_over_time(queues_problem{minor=""}[5m]))
+            and ignoring (minor) max_over_time(queues_problem{minor=""}[5m])
+            unless (max_over_time(queues_problem{code="sends_rejected"}[1m]) and on (instance) (
+              max_over_time(queues_redis_sends_stopped[5m]) == 1
+              or max_over_time(queues_redis_risk{check=~"sends_paused|writes_rejected"}[5m]) == 1)))
           or ignoring (minor) max by (organization, project, queue, code, minor) (
             max_over_time(queues_problem{severity="error", minor="true"}[1m])
             or max_over_time(queues_problem{code="jobs_failing", minor="true"}[12m])

@@ -231,6 +231,30 @@ tests:
               summary: Workers of a lack a connection to Redis (hints)
               description: "Without the commands or sends connection, requests get 503. Without the hints connection, long polls see new messages late. See docs/troubleshooting.md#503-responses."
 
+  - name: a node that rejects all sends does not alert for each queue
+    interval: 1m
+    input_series:
+      - series: queues_redis_sends_stopped{instance="a", check="no_aof"}
+        values: 1x5 0x9
+      - series: queues_redis_risk{instance="b", check="sends_paused"}
+        values: 1x5 0x9
+      - series: queues_redis_sends_stopped{instance="c", check="no_aof"}
+        values: 0x15
+      - series: queues_problem{instance="a", queue="unsafe", code="sends_rejected", severity="error"}
+        values: 1x10 stale
+      - series: queues_problem{instance="b", queue="unconfirmed", code="sends_rejected", severity="error"}
+        values: 1x10 stale
+      - series: queues_problem{instance="c", queue="oversized", code="sends_rejected", severity="error"}
+        values: 1x10 stale
+      - series: queues_problem{instance="a", queue="jobs", code="jobs_failing", severity="error"}
+        values: 1x10 stale
+    promql_expr_test:
+      - expr: max by (queue) (max_over_time(ALERTS{alertname="QueuesFailing", alertstate="firing"}[15m]))
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{queue="oversized"}', value: 1 }
+          - { labels: '{queue="jobs"}', value: 1 }
+
   - name: Redis checks fail
     interval: 1m
     input_series:

@@ -34,7 +34,7 @@ ngx_queues_api_metrics_queue_problems(ngx_queues_conf_main_t *qmcf,
     ngx_queues_api_problems_t  problems;
     ngx_queues_api_checked_t   checked = {
         .root = *root, .name = queue->name, .totals = &queue->totals,
-        .verdict = &queue->verdict
+        .verdict = &queue->verdict, .omits_shared = 1
     };
 
     (void) ngx_queues_store_root_name(root, &checked.project);

@@ -1,5 +1,7 @@
 
 #include "ngx_queues_api_problems.h"
+#include "../../redis/checks/ngx_queues_redis_findings.h"
+#include "../../store/spool/ngx_queues_store_spool.h"
 
 
 /* the order within a severity; the rules in Lua count from 1 */
@@ -15,6 +17,18 @@
       .severity = NGX_QUEUES_SEVERITY_##SEVERITY,                             \
       .order = NGX_QUEUES_PROBLEM_##ORDER,                                    \
       .message = ngx_string(message_), .advice = ngx_string(advice_) }
+
+#define ngx_queues_problem_shared(code_, title_, SEVERITY, message_)          \
+    { .code = ngx_string(code_), .title = ngx_string(title_),                 \
+      .severity = NGX_QUEUES_SEVERITY_##SEVERITY,                             \
+      .order = NGX_QUEUES_PROBLEM_FIRST, .scope = ngx_string("shared"),       \
+      .message = ngx_string(message_),                                        \
+      .advice = ngx_string("The operator finds the cause and the fix with "   \
+                           "\"queuectl doctor\", which needs the permission " \
+                           "queues.diagnostics.") }
+
+#define ngx_queues_problem_is_shared(problem)                                 \
+    ngx_queues_text_is(&(problem)->scope, "shared")
 
 
 const ngx_str_t  ngx_queues_api_severities[NGX_QUEUES_NSEVERITIES] = {
@@ -54,6 +68,25 @@ static const ngx_queues_store_problem_t  ngx_queues_problems_of_sends[] = {
         "Sends are rejected", ERROR, LAST, "were rejected",
         "Make room in Redis. The senders must send those messages again.")
 };
+
+/* Any tenant can read these, so they name no setting or server. */
+
+static const ngx_queues_store_problem_t  ngx_queues_problems_of_redis[] = {
+    [NGX_QUEUES_REDIS_SENDS_UNCONFIRMED] = ngx_queues_problem_shared(
+        "sends_rejected", "Sends are rejected", ERROR,
+        "Redis cannot confirm new messages, so all sends to this project wait, "
+        "and can get 503."),
+
+    [NGX_QUEUES_REDIS_SENDS_REJECTED] = ngx_queues_problem_shared(
+        "sends_rejected", "Sends are rejected", ERROR,
+        "Redis cannot keep new messages, so all sends to this project get 503.")
+};
+
+static const ngx_queues_store_problem_t  ngx_queues_problem_spooled =
+    ngx_queues_problem_shared("sends_spooled", "Sends are spooled", WARNING,
+        "Redis cannot take new messages. Webhooks wait in this node's spool "
+        "until it can, but sends through an API are not spooled.");
+
 
 static const ngx_queues_store_problem_t  ngx_queues_problem_recent =
     ngx_queues_problem("recent_rejections", "Recent rejections", INFO, LAST,
@@ -137,6 +170,61 @@ ngx_queues_api_problem_add_traffic(ngx_queues_api_problems_t *problems,
 }
 
 
+/*
+ * The problem that stops all sends to the queue, or NULL.  The verdict starts
+ * with that of redis/problems/shared.lua, if there is one.
+ */
+
+static const ngx_queues_store_problem_t *
+ngx_queues_api_shared_problem(ngx_queues_api_checked_t *queue)
+{
+    const ngx_queues_store_problem_t *problem = queue->verdict->problems.elts;
+
+    ngx_queues_redis_sends_e   sends;
+    ngx_queues_spool_status_t  spool;
+
+    sends = ngx_queues_redis_sends_state(&queue->root);
+
+    if (sends != NGX_QUEUES_REDIS_SENDS_WORK) {
+        problem = &ngx_queues_problems_of_redis[sends];
+
+    } else if (queue->verdict->problems.nelts == 0
+               || !ngx_queues_problem_is_shared(problem))
+    {
+        problem = NULL;
+
+    } else if (ngx_queues_text_is(&problem->code, "project_full")) {
+        return problem;             /* the spool does not cover that limit */
+    }
+
+    if (queue->name.len == 0
+        || !ngx_queues_spool_inbox_status(&queue->project, &queue->name, &spool)
+        || ngx_queues_spool_is_unusable())
+    {
+        return problem;
+    }
+
+    /* an inbox stops before Redis is full for the other senders */
+
+    return problem || (spool.unstored_messages
+                       && spool.oldest_age >= NGX_QUEUES_SPOOL_LATE)
+           ? &ngx_queues_problem_spooled : NULL;
+}
+
+
+/* Whether a shared problem already reports the rejections with this cause. */
+
+static ngx_uint_t
+ngx_queues_api_problem_explains(const ngx_queues_store_problem_t *shared,
+    ngx_queues_cause_e cause)
+{
+    return shared && shared != &ngx_queues_problem_spooled
+           && (cause == NGX_QUEUES_CAUSE_OTHER
+               || cause == NGX_QUEUES_CAUSE_REDIS_FULL
+               || cause == NGX_QUEUES_CAUSE_PROJECT_FULL);
+}
+
+
 static ngx_uint_t
 ngx_queues_api_verdict_is_full(ngx_queues_store_verdict_t *verdict)
 {
@@ -156,7 +244,8 @@ ngx_queues_api_verdict_is_full(ngx_queues_store_verdict_t *verdict)
 
 static void
 ngx_queues_api_problem_add_sends(ngx_queues_conf_main_t *qmcf,
-    ngx_queues_api_checked_t *queue, ngx_queues_api_problems_t *problems)
+    ngx_queues_api_checked_t *queue, const ngx_queues_store_problem_t *shared,
+    ngx_queues_api_problems_t *problems)
 {
     ngx_uint_t                 i;
     ngx_queues_traffic_t       traffic, worst_traffic;
@@ -198,7 +287,9 @@ ngx_queues_api_problem_add_sends(ngx_queues_conf_main_t *qmcf,
             continue;
         }
 
-        if (state > worst) {
+        if (state > worst
+            && !ngx_queues_api_problem_explains(shared, traffic.series.cause))
+        {
             worst = state;
             worst_traffic = traffic;
         }
@@ -239,15 +330,24 @@ ngx_queues_api_queue_problems(ngx_queues_conf_main_t *qmcf,
 {
     ngx_queues_store_problem_t *stored = queue->verdict->problems.elts;
 
-    ngx_uint_t  i;
+    ngx_uint_t                         i;
+    const ngx_queues_store_problem_t  *shared;
 
     problems->nelts = 0;
     problems->used = 0;
 
-    ngx_queues_api_problem_add_sends(qmcf, queue, problems);
+    shared = queue->omits_shared ? NULL : ngx_queues_api_shared_problem(queue);
+
+    if (shared) {
+        ngx_queues_api_problem_add(problems, shared);
+    }
+
+    ngx_queues_api_problem_add_sends(qmcf, queue, shared, problems);
 
     for (i = 0; i < queue->verdict->problems.nelts; i++) {
-        if (!ngx_queues_api_problem_is_omitted(qmcf, queue, &stored[i].scope)) {
+        if (!ngx_queues_problem_is_shared(&stored[i])
+            && !ngx_queues_api_problem_is_omitted(qmcf, queue, &stored[i].scope))
+        {
             ngx_queues_api_problem_add(problems, &stored[i]);
         }
     }
@@ -322,6 +422,10 @@ ngx_queues_api_problems_write(ngx_queues_json_t *out,
             ngx_queues_json_bool(out, "minor", 1);
         }
 
+        if (ngx_queues_problem_is_shared(problem)) {
+            ngx_queues_json_bool(out, "shared", 1);
+        }
+
         ngx_queues_json_end_object(out);
     }
 
@@ -357,7 +461,7 @@ ngx_queues_api_verdict_write(ngx_queues_api_t *api, ngx_queues_json_t *out,
     ngx_str_t                  change;
     ngx_queues_api_problems_t  problems;
     ngx_queues_api_checked_t   queue = {
-        api->project, api->root, ngx_string(""), totals, verdict, 0
+        api->project, api->root, ngx_string(""), totals, verdict, 0, 0
     };
 
     static ngx_str_t  subscriptions = ngx_string("queues.subscriptions.list");

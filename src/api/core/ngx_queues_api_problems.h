@@ -2,6 +2,10 @@
 /*
  * What is wrong with a resource: the problems of redis/problems/rules.lua, and
  * those that only nginx knows.  The APIs and the metrics show this one list.
+ *
+ * A shared problem has its cause in the project, the node or Redis.  The metrics
+ * omit it, because it would raise an alert for each queue.  They report the cause
+ * once, and the queues whose requests have been rejected.
  */
 
 #ifndef _NGX_QUEUES_API_PROBLEMS_H_INCLUDED_
@@ -32,6 +36,7 @@ typedef struct {
     ngx_queues_store_totals_t   *totals;
     ngx_queues_store_verdict_t  *verdict;
     ngx_uint_t                   hides_push;    /* for lack of a permission */
+    ngx_uint_t                   omits_shared;
 } ngx_queues_api_checked_t;
 
 

@@ -31,6 +31,10 @@ queuectl_resource_name(const cJSON *resource)
 }
 
 
+#define queuectl_is_shared(problem)                                           \
+    cJSON_IsTrue(cJSON_GetObjectItem(problem, "shared"))
+
+
 void
 queuectl_table_status(queuectl_table_t *t, const cJSON *resource,
     const char *all_clear)
@@ -140,7 +144,14 @@ queuectl_problems_sort(cJSON *resources)
 
     for (i = 0; i < n; i++) {
         resource = cJSON_DetachItemFromArray(resources, 0);
-        worst = cJSON_GetArrayItem(queuectl_problems_of(resource), 0);
+
+        /* a problem that all have must not bury those of single resources */
+
+        cJSON_ArrayForEach(worst, queuectl_problems_of(resource)) {
+            if (!queuectl_is_shared(worst)) {
+                break;
+            }
+        }
 
         ranked[i] = (queuectl_ranked_t) {
             .resource = resource, .position = i,
@@ -159,17 +170,24 @@ queuectl_problems_sort(cJSON *resources)
 
 
 static void
-queuectl_problem_note(queuectl_t *q, const cJSON *resource,
+queuectl_problem_note(queuectl_t *q, const cJSON *resource, size_t others,
     const cJSON *problem)
 {
-    queuectl_buf_t  line = { 0 };
+    queuectl_buf_t  line = { 0 }, more = { 0 };
 
     /* a note would keep the line ends in users' text */
 
     queuectl_buf_safe(&line, queuectl_span(queuectl_shown(problem, "message")),
                       0);
-    queuectl_note(q, "%s: %s. %s", queuectl_resource_name(resource),
-                  queuectl_shown(problem, "title"), line.len ? line.data : "");
+
+    if (others) {
+        queuectl_buf_print(&more, " and %zu more", others);
+    }
+
+    queuectl_note(q, "%s%s: %s. %s", queuectl_resource_name(resource),
+                  more.len ? more.data : "", queuectl_shown(problem, "title"),
+                  line.len ? line.data : "");
+    queuectl_buf_free(&more);
     queuectl_buf_free(&line);
 }
 
@@ -186,24 +204,72 @@ queuectl_needs_attention(const cJSON *problem)
 }
 
 
+static int
+queuectl_shares(const cJSON *resource, const cJSON *shared)
+{
+    const cJSON  *problem;
+
+    cJSON_ArrayForEach(problem, queuectl_problems_of(resource)) {
+        if (strcmp(queuectl_shown(problem, "message"),
+                   queuectl_shown(shared, "message")) == 0)
+        {
+            return 1;
+        }
+    }
+
+    return 0;
+}
+
+
+/* A shared problem gets one note, under the first resource that has it. */
+
+static void
+queuectl_shared_note(queuectl_t *q, const cJSON *resources,
+    const cJSON *resource, const cJSON *problem)
+{
+    size_t        others = 0;
+    const cJSON  *other;
+
+    for (other = resource; other != resources->child; other = other->prev) {
+        if (queuectl_shares(other->prev, problem)) {
+            return;
+        }
+    }
+
+    for (other = resource->next; other; other = other->next) {
+        others += (size_t) queuectl_shares(other, problem);
+    }
+
+    queuectl_problem_note(q, resource, others, problem);
+}
+
+
 void
 queuectl_problems_note(queuectl_t *q, const cJSON *resources, const char *noun)
 {
-    size_t        before, found = 0, troubled = 0;
+    int           is_troubled;
+    size_t        found = 0, troubled = 0;
     const cJSON  *resource, *problem;
 
     cJSON_ArrayForEach(resource, resources) {
-        before = found;
+        is_troubled = 0;
 
         cJSON_ArrayForEach(problem, queuectl_problems_of(resource)) {
-            if (queuectl_needs_attention(problem)
-                && found++ < QUEUECTL_NOTED_PROBLEMS)
-            {
-                queuectl_problem_note(q, resource, problem);
+            if (!queuectl_needs_attention(problem)) {
+                continue;
+            }
+
+            is_troubled = 1;
+
+            if (queuectl_is_shared(problem)) {
+                queuectl_shared_note(q, resources, resource, problem);
+
+            } else if (found++ < QUEUECTL_NOTED_PROBLEMS) {
+                queuectl_problem_note(q, resource, 0, problem);
             }
         }
 
-        troubled += (found > before);
+        troubled += (size_t) is_troubled;
     }
 
     if (troubled) {

@@ -10,6 +10,13 @@
 #include "../../conf/ngx_queues_conf_findings.h"
 
 
+typedef enum {
+    NGX_QUEUES_REDIS_SENDS_WORK = 0,
+    NGX_QUEUES_REDIS_SENDS_UNCONFIRMED,     /* they wait, and can fail */
+    NGX_QUEUES_REDIS_SENDS_REJECTED
+} ngx_queues_redis_sends_e;
+
+
 /* The shard is NULL for a finding about the whole setup. */
 typedef void (*ngx_queues_redis_finding_pt)(void *data,
     const ngx_queues_check_t *check, ngx_str_t *shard, ngx_str_t *message);
@@ -46,6 +53,9 @@ ngx_int_t ngx_queues_redis_risk(ngx_queues_conf_main_t *qmcf,
 
 /* Whether the check stops the sends to any shard. */
 ngx_uint_t ngx_queues_redis_stops_sends(ngx_queues_check_e check);
+
+/* What happens to all sends to the key's shard, as of the last inspection. */
+ngx_queues_redis_sends_e ngx_queues_redis_sends_state(ngx_str_t *key);
 
 /*
  * NGX_OK if all shards that respond have been able to keep sends at one time

@@ -1,5 +1,5 @@
 
-/* What the health check and the metrics report of the verdicts in _safety.c. */
+/* Whether sends work, for the health check, the metrics and the problems. */
 
 #include "ngx_queues_redis_inspect.h"
 #include "../durability/ngx_queues_redis_fence.h"
@@ -82,4 +82,48 @@ ngx_queues_redis_stops_sends(ngx_queues_check_e check)
     }
 
     return 0;
+}
+
+
+/* A Redis that evicts stays at maxmemory, and can be slightly above it. */
+
+static ngx_uint_t
+ngx_queues_redis_readiness_is_full(ngx_queues_redis_inspect_t *inspect)
+{
+    return ngx_queues_redis_memory_known(inspect)
+           && inspect->max_memory && inspect->used_memory > inspect->max_memory
+           && (inspect->volatile_policy[0] ? !inspect->has_cache
+                                           : !inspect->may_evict);
+}
+
+
+ngx_queues_redis_sends_e
+ngx_queues_redis_sends_state(ngx_str_t *key)
+{
+    ngx_queues_redis_shard_t    *shard;
+    ngx_queues_redis_inspect_t  *inspect;
+
+    shard = ngx_queues_redis_owner(ngx_queues_redis_map_slot(key));
+
+    if (shard == NULL) {
+        return NGX_QUEUES_REDIS_SENDS_WORK;
+    }
+
+    inspect = shard->inspect;
+
+    if (inspect->safety.stopping
+        || ngx_queues_redis_readiness_is_full(inspect))
+    {
+        return NGX_QUEUES_REDIS_SENDS_REJECTED;
+    }
+
+    if ((inspect->failed & ngx_queues_check_bit(NGX_QUEUES_CHECK_SENDS_PAUSED))
+        || inspect->safety.lacks_replicas
+        || (ngx_queues_redis_sends_failed(shard)
+            && ngx_queues_redis_await_needed(shard)))
+    {
+        return NGX_QUEUES_REDIS_SENDS_UNCONFIRMED;
+    }
+
+    return NGX_QUEUES_REDIS_SENDS_WORK;
 }

@@ -13,6 +13,10 @@
 #include "../../conf/ngx_queues_conf.h"
 
 
+/* seconds after which a waiting request is reported */
+#define NGX_QUEUES_SPOOL_LATE  10
+
+
 /* of an inbox, or of a project's logs */
 typedef struct ngx_queues_spool_folder_s  ngx_queues_spool_folder_t;
 
@@ -102,12 +106,19 @@ ngx_int_t ngx_queues_spool_await(ngx_queues_spool_folder_t *folder,
 ngx_uint_t ngx_queues_spool_logs_status(ngx_str_t *names,
     ngx_queues_spool_status_t *status);
 
+/* The same for a queue of a project ("org/project"). */
+ngx_uint_t ngx_queues_spool_inbox_status(ngx_str_t *project, ngx_str_t *queue,
+    ngx_queues_spool_status_t *status);
+
 /* Visits each folder whose contents are known. */
 void ngx_queues_spool_visit(
     void (*visit)(void *data, ngx_queues_spool_status_t *status), void *data);
 
 /* Whether the node has the finding spool_failing. */
 ngx_uint_t ngx_queues_spool_is_failing(void);
+
+/* The same, but not for a failed write, which may concern only one folder. */
+ngx_uint_t ngx_queues_spool_is_unusable(void);
 
 
 #pragma GCC visibility pop

@@ -5,7 +5,6 @@
 #include "../backlog/ngx_queues_store_faults.h"
 
 
-#define NGX_QUEUES_SPOOL_LATE   10       /* seconds */
 
 /* ms without a failed write, after which a successful one ends the finding */
 #define NGX_QUEUES_SPOOL_QUIET  1000
@@ -25,9 +24,16 @@ typedef struct {
 
 
 ngx_uint_t
+ngx_queues_spool_is_unusable(void)
+{
+    return ngx_queues_fault_lasts(NGX_QUEUES_STAT_FAULT_SPOOL_DISK);
+}
+
+
+ngx_uint_t
 ngx_queues_spool_is_failing(void)
 {
-    return ngx_queues_fault_lasts(NGX_QUEUES_STAT_FAULT_SPOOL_DISK)
+    return ngx_queues_spool_is_unusable()
            || ngx_queues_fault_lasts(NGX_QUEUES_STAT_FAULT_SPOOL_WRITE);
 }
 

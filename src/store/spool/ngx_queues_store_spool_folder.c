@@ -201,12 +201,10 @@ ngx_queues_spool_summarize(ngx_queues_spool_state_t *state,
 }
 
 
-ngx_uint_t
-ngx_queues_spool_logs_status(ngx_str_t *names,
+static ngx_uint_t
+ngx_queues_spool_folder_status(ngx_str_t *name,
     ngx_queues_spool_status_t *status)
 {
-    u_char                      buf[NAME_MAX];
-    ngx_str_t                   name = { .data = buf };
     ngx_queues_spool_folder_t  *folder;
 
     ngx_memzero(status, sizeof(ngx_queues_spool_status_t));
@@ -215,16 +213,45 @@ ngx_queues_spool_logs_status(ngx_str_t *names,
         return 0;
     }
 
-    name.len = ngx_snprintf(buf, NAME_MAX, "%V.%V", &names[0], &names[1]) - buf;
-
     for (folder = ngx_queues_spool->folders; folder; folder = folder->next) {
-        if (ngx_queues_text_equal(&folder->name, &name)) {
+        if (ngx_queues_text_equal(&folder->name, name)) {
             ngx_queues_spool_summarize(folder->state, status);
             return 1;
         }
     }
 
     return 0;
+}
+
+
+ngx_uint_t
+ngx_queues_spool_logs_status(ngx_str_t *names,
+    ngx_queues_spool_status_t *status)
+{
+    u_char     buf[NAME_MAX];
+    ngx_str_t  name = { .data = buf };
+
+    name.len = ngx_snprintf(buf, NAME_MAX, "%V.%V", &names[0], &names[1]) - buf;
+
+    return ngx_queues_spool_folder_status(&name, status);
+}
+
+
+ngx_uint_t
+ngx_queues_spool_inbox_status(ngx_str_t *project, ngx_str_t *queue,
+    ngx_queues_spool_status_t *status)
+{
+    u_char     *slash, buf[NAME_MAX];
+    ngx_str_t   name = { .data = buf };
+
+    name.len = ngx_snprintf(buf, NAME_MAX, "%V.%V", project, queue) - buf;
+    slash = ngx_strlchr(buf, buf + name.len, '/');
+
+    if (slash) {
+        *slash = '.';
+    }
+
+    return ngx_queues_spool_folder_status(&name, status);
 }
 
 

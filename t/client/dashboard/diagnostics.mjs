@@ -45,7 +45,7 @@ export async function diagnostics(t) {
     }
 
     await banner(page).getByText("2 problems").click()
-    await page.getByRole("link", { name: "orders" }).click()
+    await page.getByRole("table", { name: /^Queues with/ }).getByRole("link", { name: "orders" }).click()
     await page.getByRole("heading", { level: 1, name: "orders" }).waitFor()
     t.is([await banner(page).isVisible(), await banner(page).getByRole("list").isVisible()], [true, false], "it stays collapsed on the next page")
     await banner(page).getByText("2 problems").click()

@@ -1,0 +1,61 @@
+// Problems that all queues share, and problems that must end or change once the user has acted.
+
+import { execFileSync } from "node:child_process"
+
+import { eventually, VIEWS, within } from "./browser.mjs"
+import { send, settle } from "./problems.mjs"
+
+const configure = (...settings) => process.env.REDIS_SOCKETS.split(" ")
+  .forEach((socket) => execFileSync("redis-cli", ["-e", "-s", socket, "config", "set", ...settings]))
+const attentionRows = (page) => within(page, "Needs attention").locator("tbody tr")
+
+async function checkViews(t, route, what, ready, options = {}) {
+  for (const [view, context] of [VIEWS[0], VIEWS[2]]) {
+    const page = await t.inside(route, { ...context, ...options })
+    await t.until(page, ready(page))
+    await t.check(page, view, what)
+    await page.close()
+  }
+}
+
+export async function sendsRejected(t) {
+  for (let i = 1; i <= 8; i++) await t.api("POST", "/queues", { name: `q${i}` })
+  await t.api("POST", "/queues/q8/pause", {})
+  await t.pubsub("PUT", "/topics/events", {})
+  await t.pubsub("PUT", "/subscriptions/billing", { topic: `projects/${t.project}/topics/events` })
+  const asTenant = { as: "qk_tenant" }
+  const tenant = await t.inside("#/queues/q1", asTenant)
+  await within(tenant, "Health").getByText("Healthy").waitFor()
+
+  // Only the page's own polling runs: the banner's timer never fires, and nothing calls t.look().
+  const admin = await t.open()
+  await admin.addInitScript(() => {
+    const { setTimeout } = window
+    window.setTimeout = (run, delay) => (delay === 30000 ? 0 : setTimeout(run, delay))
+  })
+  await t.visit(admin)
+  await Promise.all([admin.waitForResponse(/diagnostics$/), t.login(admin)])
+  await attentionRows(admin).waitFor()
+  const finding = within(admin, "Server diagnostics").getByText("eviction", { exact: true }).first()
+
+  configure("maxmemory-policy", "allkeys-lru")
+  try {
+    await finding.waitFor()
+    t.ok(true, "the banner shows the cause as soon as the list shows the problem")
+    await attentionRows(admin).filter({ hasText: "q1 and 8 more" }).waitFor()
+    t.is(await attentionRows(admin).locator("td.problem").allTextContents(), ["Sends are rejected", "Paused"], "all resources share one row")
+    t.is(await admin.getByRole("table", { name: /^Queues with/ }).locator("th a").first().textContent(), "q8", "which buries no other problem in the list")
+    await checkViews(t, "#/", "list", (page) => within(page, "Server diagnostics"))
+
+    await t.until(tenant, within(tenant, "Health").getByRole("heading", { name: "Sends are rejected" }))
+    t.is(await tenant.getByText(/Healthy|allkeys|eviction/).count(), 0, "a tenant sees the problem, but not its cause")
+    await checkViews(t, "#/queues/q1", "queue", (page) => within(page, "Health").getByText("Sends are rejected"), asTenant)
+    await t.visit(tenant, "#/subs/billing")
+    await tenant.getByRole("heading", { level: 1, name: "billing" }).waitFor()
+    await within(tenant, "Health").getByRole("heading", { name: "Sends are rejected" }).waitFor()
+  } finally {
+    configure("maxmemory-policy", "noeviction")
+  }
+  await finding.waitFor({ state: "detached" })
+  await t.until(tenant, within(tenant, "Health").getByText("Healthy"))
+}
