@@ -59,3 +59,17 @@ export async function sendsRejected(t) {
   await finding.waitFor({ state: "detached" })
   await t.until(tenant, within(tenant, "Health").getByText("Healthy"))
 }
+
+export async function fewFailures(t) {
+  for (const name of ["exports", "invoices"]) {
+    await t.api("POST", "/queues", { name })
+    await send(t, name, 2)
+    await settle(t, name, "visibility", { visibilityTimeoutSeconds: 3600, reason: "no such user" })
+  }
+  await t.api("POST", "/queues/exports/pause", {})
+  const page = await t.inside()
+  await attentionRows(page).waitFor()
+  t.is([await attentionRows(page).getByRole("rowheader").textContent(), await page.getByText("Failures below").innerText()],
+    ["exports", "Failures below the alert threshold: invoices (2 jobs wait for a retry)."], "a warning hides no other queue's failures")
+  await checkViews(t, "#/", "list", (other) => other.getByText("Failures below"))
+}
