@@ -11,6 +11,8 @@ local Policy, Waiting = require('push.policy'), require('problems.waiting')
 local LastRun, Retries = require('schedules.last_run'), require('problems.retries')
 local Places, Report = require('keyed.places'), require('lib.report')
 local DeadLetterTopic = require('problems.dead_letter_topic')
+local Dead, Key = require('queue.dead'), require('queue.key')
+local Totals = require('queue.totals')
 local call, try, floor = redis.call, redis.pcall, math.floor
 
 local WINDOW = 300              -- seconds of history that describe the present
@@ -154,6 +156,14 @@ local function ask(question, ...)
 end
 
 
+local function has_dead_letters(plan)
+    local target = plan.dlq ~= '' and Dead.dead_letter_queue(plan)
+
+    return target and (target.fifo and tonumber(call('HGET', target.hot, 'n'))
+                       or call('XLEN', target[Key.messages]) + call('XLEN', target[Key.delayed])) > 0
+end
+
+
 local function long_window_start(queue)
     return queue.now - math.min(queue.oldest_age, LONG_WINDOW)
 end
@@ -187,9 +197,9 @@ end
 function Facts.read(plan, queue, subscription)
     local now, since_sample, samples, minutes_since, wait = Context.now(), queue, {}, nil, nil
     local expired_at, dropped_at, forwarded_at, max_backlog, packed_options, cursor,
-          batched, unrecorded_at, deleted, scheduled, first_place
+          batched, unrecorded_at, deleted, scheduled, first_place, redrive_mark
         = unpack(call('HMGET', plan.hot, 'xt', 'dr', 'dt', 'mx', 'op', 'cur', 'nb', 'fz',
-                      'rd', 'sc', 'pd'))
+                      'rd', 'sc', 'pd', 'rv'))
     local options = Settings.options(packed_options)
 
     queue.id, queue.topic = plan.q, plan.sub and topic_name(plan) or ''
@@ -207,6 +217,8 @@ function Facts.read(plan, queue, subscription)
     queue.last_forwarded = tonumber(forwarded_at) or 0
     queue.sources = queue.sources
                     or tonumber(try('HGET', Keys.sources(plan.root), plan.q)) or 0
+    queue.is_redriven = redrive_mark        -- and no attempt has failed since
+        and redrive_mark == Totals.failure_mark(plan, Lib.text(queue.failed_attempts))
     queue.push = subscription and push_facts(plan.root, subscription)
 
     if not plan.sub and queue.backlog + queue.failed_attempts > 0 then
@@ -240,6 +252,7 @@ function Facts.read(plan, queue, subscription)
     function queue.repeated_failures(times) return ask(Retries.count_repeated, plan, times) or 0 end
     function queue.running_failures(times) return ask(Retries.count_running, plan, times) or 0 end
     function queue.lacks_handler(age) return ask(Retries.lack_handler, plan, age) end
+    function queue.has_dead_letters() return ask(has_dead_letters, plan) end
     function queue.has_workers() return call('EXISTS', Keys.workers(plan.root, plan.q)) == 1 end
 
     function queue.runs_only_first_attempts()

@@ -126,14 +126,34 @@ end
 
 -- A burst of failures is over, and has left no job behind.  An empty queue alone does not
 -- show that: other hosts finish the jobs of a broken one, and Laravel acknowledges final
--- failures.
+-- failures.  A redrive without a later failure does, however long the failures lasted.
 local function has_recovered(queue)
     local attempts = queue.attempts
 
-    return queue.visible + queue.retrying == 0 and attempts.dead_lettered == 0
-           and attempts.total > attempts.failed and not queue.has_just_failed
-           and queue.failing_minutes(RECURRING) <= BURST_MINUTES
+    return queue.visible + queue.retrying == 0 and attempts.total > attempts.failed
+           and (queue.is_redriven
+                or attempts.dead_lettered == 0 and not queue.has_just_failed
+                   and queue.failing_minutes(RECURRING) <= BURST_MINUTES)
            and queue.runs_only_first_attempts()
+end
+
+
+local function failure_advice(queue)
+    if queue.retrying > 0 then
+        return 'Read the failure reasons of the waiting retries.'
+    end
+
+    if queue.is_redriven and queue.backlog > 0 then
+        return 'No attempt has failed since the last redrive. This problem ends when those '
+               .. 'jobs succeed.'
+    end
+
+    if queue.attempts.dead_lettered > 0 and queue.has_dead_letters() then
+        return 'Read the reasons of the dead letters.'
+    end
+
+    return queue.backlog > 0 and "Look for the cause in the failure reasons and the workers' logs."
+           or "No failed job is left in the queue, so look for the cause in the workers' logs."
 end
 
 
@@ -149,9 +169,7 @@ local function jobs_failing(queue)
 
     return format('%.0f of the last %.0f attempts failed.', attempts.failed,
                   attempts.total),
-           queue.retrying > 0 and 'Read the failure reasons of the waiting retries.'
-           or attempts.dead_lettered > 0 and 'Read the reasons of the dead letters.'
-           or "Look for the cause in the failure reasons and the workers' logs.",
+           failure_advice(queue),
            attempts.is_unsampled and queue.backlog == 0 and 'unsampled'
 end
 
@@ -382,6 +400,7 @@ local function describe_backlog(queue, found, growth)
                   duration(queue.longest_wait())),
            (next(found) or is_rate_limited(queue))
            and 'Another problem of this queue may be the cause.'
+           or queue.push and queue.is_subscription and 'Make the endpoint respond faster.'
            or queue.push and "Check the subscription's concurrency and rate limits."
            or worker_advice(queue)
 end

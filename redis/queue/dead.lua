@@ -141,6 +141,10 @@ function Dead.move(p, to, ids, now, way, note)
     if moved > 0 then
         Keys.stocked(to, now)
         Keys.wake(to)
+
+        if way == 'rd' then
+            Totals.note_redrive(to)
+        end
     end
 
     return n, moved

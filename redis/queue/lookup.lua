@@ -422,6 +422,7 @@ function fifo.move(scan, message, destination)
     FifoDue.append_moved(destination, { FifoDue.moved(scan.plan, message.group,
                                                       message.value) })
     fifo.delete(scan, message)
+    Totals.note_redrive(destination)
 end
 
 

@@ -10,7 +10,7 @@ local Context, Lib = require('lib.context'), require('lib.lib')
 local Report, Count = require('lib.report'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Limits, Records = require('queue.limits'), require('queue.records')
-local Groups = require('groups.groups')
+local Groups, Totals = require('groups.groups'), require('queue.totals')
 local call, match = redis.call, string.match
 local table_remove, max, min = table.remove, math.max, math.min
 
@@ -261,6 +261,7 @@ local function redrive_group(v, p, name, to_of, now, cutoff)
         c.n, v.moved = c.n - #list, v.moved + #list
         Fifo.lose_fifo(c, 'rd', #list)
         Fifo.settle(c, g, left, v.began)
+        Totals.note_redrive(to)
 
     elseif g and g.has_new_head then
         call('ZADD', p.o, 'XX', Lib.text(now), name)

@@ -59,6 +59,21 @@ function Totals.add_failures(queue, count)
 end
 
 
+-- The state field rv is "G FAILED": the failed attempts at the last redrive into the queue.
+function Totals.failure_mark(queue, failed)
+    return queue.gen .. ' ' .. failed
+end
+
+
+function Totals.note_redrive(queue)
+    local failed = call('HGET', queue.hot, Totals.failures_field(queue))
+
+    if failed then
+        call('HSET', queue.hot, 'rv', Totals.failure_mark(queue, failed))
+    end
+end
+
+
 -- How many entries a stream has, how many it had ever, and when the first one
 -- was sent.
 local function stream(key)

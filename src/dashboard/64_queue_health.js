@@ -10,6 +10,7 @@ class QueueHealth {
   deadLetterQueue = null
   reason = ""
   reasonDue = 0
+  reasonState = ""
   isInvestigated = false
   hasFailed = false
 
@@ -62,9 +63,10 @@ class QueueHealth {
 
   async loadReason() {
     const { queue, counts, problems } = this.page.queue
-    if (!problems.some(isJobFailure) || Date.now() < this.reasonDue) return
-    this.reasonDue = Date.now() + REASON_REFRESH_MS
     const state = counts.retrying ? "retrying" : counts.visible ? "visible" : "inFlight"
+    if (!problems.some(isJobFailure) || (Date.now() < this.reasonDue && state === this.reasonState)) return
+    this.reasonDue = Date.now() + REASON_REFRESH_MS
+    this.reasonState = state
     /** @type {{ messages: Message[] }} */
     const { messages } = await get(`${queueAt(queue)}/messages?limit=${REASON_SAMPLE}&state=${state}`, { has: "messages" }).catch(() => ({ messages: [] }))
     this.reason = messages.sort((a, b) => b.receiveCount - a.receiveCount).find((message) => message.lastFailure)?.lastFailure ?? ""
@@ -90,7 +92,7 @@ class QueueHealth {
       case "retries_failing":
       case "jobs_failing": return {
         facts: [this.reason !== "" && ["For example: ", h("code", {}, oneLine(this.reason))]],
-        actions: counts.retrying ? retries : [counts.visible > 0 && this.showVisible],
+        actions: counts.retrying ? retries : [counts.visible > 0 && this.reason !== "" && this.showVisible],
       }
       case "no_handler":
       case "retrying": return { actions: retries }

@@ -68,14 +68,21 @@ serve({ queues => [map { +{ name => $_, problems => [{ %{ problem('Odd', $_, 1) 
 like($mock->ok(qw/queues list/)->{err}, qr/\Aqueuectl: error: .*\n.* 1 queue needs attention/,
      'a minor error needs attention, and a minor warning does not');
 
-serve({ %{ $resources[0] },
+my %busy = (name => 'a', counts => { visible => 9, inFlight => 2, running => 1, retrying => 1 });
+
+serve({ %busy,
         problems => [map { problem($_, 'warning', 1) } qw/no_workers retries_failing schedule_blocked results_dropped/] });
 is(join(' ', $mock->ok(qw/queues get a/)->{out} =~ /: queuectl \w+ (\S+)/g),
    'workers reasons history run-now search list', 'the commands for problems of jobs');
 
-serve({ %{ $resources[0] }, problems => [map { problem($_, 'warning', 1) } qw/no_handler old_backlog/] });
+serve({ %busy, problems => [map { problem($_, 'warning', 1) } qw/no_handler old_backlog/] });
 like($mock->ok(qw/queues get a/)->{out}, qr/reasons a --state retrying\n.* run-now.*peek a --state running$/ms,
      'and for a missing handler and a backlog');
+
+serve({ name => 'a', counts => { visible => 0, inFlight => 0, running => 0, retrying => 0 },
+        problems => [map { problem($_, 'warning', 1) } qw/jobs_failing retries_failing old_backlog/] });
+is(join(' ', $mock->ok(qw/queues get a/)->{out} =~ /: queuectl \w+ (\S+)/g), 'history history history',
+   'no command that would find no message');
 
 serve({ %{ $resources[0] }, deliveriesChecked => \0 });
 like($mock->ok(qw/queues get a/)->{out}, qr/^Health +Push deliveries not checked$/m, 'a partial verdict');

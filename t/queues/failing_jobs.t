@@ -10,7 +10,7 @@ use List::Util qw/sum0 uniq/;
 use Test::More;
 
 use NgxQueues::History 'next_minute';
-use NgxQueues::Messages 'peek_all';
+use NgxQueues::Messages qw/peek_all redrive_ids/;
 use NgxQueues::Metrics;
 use NgxQueues::Push;
 use NgxQueues::Queue;
@@ -120,6 +120,22 @@ for my $kind (sort keys %KINDS) {
         wait_with_progress { $retrying->() == 300 } $retrying, 10;
         reports($queue, '300 300 300');
         lists($queue, \@ids, 'http 400');
+    };
+}
+
+for my $kind (qw/standard fifo/) {
+    subtest "$kind, redriven by id" => sub {
+        my $dead = new_queue("dead-$kind", $kind);
+        my $queue = new_queue("fixed-$kind", $kind,
+                              redrivePolicy => { deadLetterQueueId => $dead->name, maxReceiveCount => 1 });
+        my $codes = sub { join ' ', map { $_->{code} } @{ $queue->get('')->{json}{problems} } };
+        my @ids = send_jobs($queue, $kind, 1 .. 5);
+
+        $queue->fail(0, 'card declined', $queue->drain);
+        is($codes->(), 'jobs_failing', 'the jobs have failed');
+        redrive_ids($dead, @ids);
+        $queue->ack($queue->drain);
+        is($codes->(), '', 'and then succeeded');
     };
 }
 

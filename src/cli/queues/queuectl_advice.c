@@ -3,6 +3,8 @@
 
 #include "queuectl_status.h"
 
+#include <string.h>
+
 
 static const queuectl_remedy_t  queuectl_queue_remedies[] = {
     { "deliveries_failing", "For the target and its last success",
@@ -49,6 +51,52 @@ static const queuectl_remedy_t  queuectl_queue_remedies[] = {
 };
 
 
+/* A command that would find no message is no help. */
+
+static int
+queuectl_remedy_helps(const queuectl_remedy_t *remedy, const cJSON *queue)
+{
+    static const char  option[] = " --state ";
+
+    if (remedy->flags
+        && strncmp(remedy->flags, option, sizeof(option) - 1) == 0)
+    {
+        return queuectl_queue_count(queue, remedy->flags + sizeof(option) - 1)
+               > 0;
+    }
+
+    if (strcmp(remedy->command, "messages reasons") == 0) {
+        return queuectl_backlog_of(queue) > 0;
+    }
+
+    /* run-now also ends a subscription's backoff */
+
+    return strcmp(remedy->command, "messages run-now") != 0
+           || strcmp(remedy->code, "deliveries_failing") == 0
+           || queuectl_queue_count(queue, "retrying") > 0;
+}
+
+
+static void
+queuectl_table_health(queuectl_table_t *t, const cJSON *queue)
+{
+    size_t                    n = 0;
+    const queuectl_remedy_t  *remedy;
+    queuectl_remedy_t         helpful[sizeof(queuectl_queue_remedies)
+                                      / sizeof(queuectl_remedy_t)] = { { 0 } };
+
+    for (remedy = queuectl_queue_remedies; remedy->code; remedy++) {
+        if (queuectl_remedy_helps(remedy, queue)) {
+            helpful[n++] = *remedy;
+        }
+    }
+
+    queuectl_table_problems(t, queue,
+                            queuectl_all_clear(queue, "Healthy (archive)"),
+                            helpful);
+}
+
+
 void
 queuectl_table_advice(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
 {
@@ -56,9 +104,7 @@ queuectl_table_advice(queuectl_t *q, queuectl_table_t *t, const cJSON *queue)
     const char      *holder = queuectl_shown(dead, "name");
     queuectl_buf_t   summary = { 0 };
 
-    queuectl_table_problems(t, queue,
-                            queuectl_all_clear(queue, "Healthy (archive)"),
-                            queuectl_queue_remedies);
+    queuectl_table_health(t, queue);
 
     if (queuectl_dead_letters_summary(dead, &summary)) {
         queuectl_table_row(t, "Dead letters", summary.data);

@@ -168,6 +168,30 @@ scenario 'the latest attempts' => sub {
     is(codes(), '', 'ten are enough');
 };
 
+scenario 'dead letters are redriven' => sub {
+    my $dead = with_dead_letters();
+
+    for (1 .. 5) { minutes(1); fail_jobs(1, 0); counts($queue) }
+    like(advice(), qr/^Read the reasons of the dead letters/, 'before');
+    moved($dead);
+    like(advice(), qr/^No attempt has failed since the last redrive/, 'while they wait');
+    ack_next(4);
+    fail_next(0);
+    is(counts($queue) . ' ' . codes(), '0 0 0 jobs_failing', 'one fails again');
+    moved($dead);
+    ack_next(1);
+    is(codes(), '', 'all have succeeded');
+};
+
+scenario 'dead letters are deleted' => sub {
+    my $dead = with_dead_letters();
+
+    fail_jobs(3, 0);
+    counts($queue);
+    f('queue_purge', "q$dead");
+    like(advice(), qr/^No failed job is left/, 'the advice does not point to them');
+};
+
 scenario 'retries that wait for long' => sub {
     succeed(40);
     minutes(1);
