@@ -27,13 +27,14 @@ local GROWTH_BASE, SHRINK_BASE = 60, 5
 
 
 local function push_facts(root, subscription)
-    local health, succeeded_at, failed_at, class, status, message, is_unserved
+    local health, succeeded_at, failed_at, class, status, message, is_unserved, is_retargeted
         = Subscription.health_of(root, subscription)
 
     return { url = subscription.url, is_paused = subscription.st == 'p',
              paused_by = Failing.paused_by(subscription),
              health = health, is_unserved = is_unserved, succeeded_at = succeeded_at,
              failed_at = failed_at, class = class, status = status, message = message,
+             is_retargeted = is_retargeted,
              failing_since = Failing.failure_series(subscription) or 0,
              dropped_reports = { Policy.dropped_reports(root, subscription) },
              deliveries = tonumber(subscription.nd) or 0,

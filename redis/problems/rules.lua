@@ -106,10 +106,14 @@ local function delivery_advice(queue)
         return "Check nginx's error log and the diagnostics."
     end
 
-    return what_to_check(push)
+    local while_waiting = not push.is_retargeted and 'nginx keeps retrying.'
+        or 'nginx tries it with the next message that is due.'
+           .. (queue.is_subscription and '' or ' To skip that wait, run the retries now.')
+
+    return (push.is_retargeted and '' or what_to_check(push))
            .. ((queue.is_paused or push.is_paused)
                and 'nginx does not retry until you resume.'
-               or queue.backlog > 0 and 'nginx keeps retrying.'
+               or queue.backlog > 0 and while_waiting
                or 'No message is waiting. This problem ends with the next successful '
                   .. 'delivery.')
 end
@@ -119,7 +123,10 @@ local function deliveries_failing(queue)
     local push = queue.push
 
     if push and push.health > 0 and not is_isolated_failure(push, queue.attempts) then
-        return push.message, delivery_advice(queue)
+        return push.is_retargeted
+               and 'The previous target failed, and the new one has yet to get a delivery.'
+               or push.message,
+               delivery_advice(queue)
     end
 end
 

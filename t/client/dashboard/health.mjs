@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process"
 
-import { eventually, VIEWS, within } from "./browser.mjs"
+import { eventually, inDialog, VIEWS, within } from "./browser.mjs"
 import { send, settle } from "./problems.mjs"
 
 const configure = (...settings) => process.env.REDIS_SOCKETS.split(" ")
@@ -72,4 +72,24 @@ export async function fewFailures(t) {
   t.is([await attentionRows(page).getByRole("rowheader").textContent(), await page.getByText("Failures below").innerText()],
     ["exports", "Failures below the alert threshold: invoices (2 jobs wait for a retry)."], "a warning hides no other queue's failures")
   await checkViews(t, "#/", "list", (other) => other.getByText("Failures below"))
+}
+
+export async function correctedUrl(t) {
+  const [wrong, right] = [Object.assign(await t.endpoint(), { status: 404, body: () => "no such page" }), await t.endpoint()]
+  await t.api("POST", "/queues", { name: "hooks" })
+  const { subscription } = await t.api("POST", "/subscriptions", { queueId: "hooks", target: { url: wrong.url }, retryPolicy: { delaysSeconds: [3600] } })
+  await send(t, "hooks", 1)
+  await eventually(async () => (await t.api("GET", `/subscriptions/${subscription}`)).status.health === "failing")
+  await t.api("PATCH", `/subscriptions/${subscription}`, { target: { url: right.url } })
+
+  const page = await t.inside("#/queues/hooks")
+  const health = within(page, "Health")
+  await health.getByText(right.url).waitFor()
+  t.is(await health.getByText("no such page").count(), 0, "the old error is not beside the new target")
+  t.is(await within(page, "Subscription").locator(".excerpt").textContent(), "no such page", "the card keeps it")
+  await within(page, "Subscription").getByText("Previous target: The endpoint returned").waitFor()
+  await checkViews(t, "#/queues/hooks", "queue", (other) => within(other, "Health").getByText(right.url))
+  await health.getByRole("button", { name: "Run all now…" }).click()
+  await inDialog(page, "Run now").click()
+  await t.until(page, health.getByText("Healthy"))
 }
