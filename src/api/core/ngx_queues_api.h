@@ -280,6 +280,8 @@ struct ngx_queues_api_s {
     const char                   *over;        /* the limit: what has none */
     ngx_uint_t                    repeats;     /* of a call, by the route */
     ngx_uint_t                    steps;       /* of a loop over store calls */
+    ngx_uint_t                    effects;     /* started store calls that may
+                                                  change something, or have */
 
     ngx_uint_t                    number;      /* of the route in its surface */
     uint64_t                      since;       /* us, when the request came */
@@ -293,6 +295,8 @@ struct ngx_queues_api_s {
 
     unsigned                      is_unsigned:1;  /* despite verify= */
     unsigned                      is_rejected:1;  /* and counted as such */
+    unsigned                      no_effect:1;    /* a 5xx may report that the
+                                                     request changed nothing */
     unsigned                      cause:4;        /* ngx_queues_cause_e of a
                                                      store's error */
 };
@@ -423,6 +427,9 @@ ngx_str_t ngx_queues_api_join(u_char *buf, const ngx_str_t *names,
 
 ngx_int_t ngx_queues_api_retry_after(ngx_http_request_t *r, ngx_uint_t seconds);
 
+/* Adds the header of a 5xx whose request certainly changed nothing. */
+ngx_int_t ngx_queues_api_report_no_effect(ngx_http_request_t *r);
+
 /* Answers the outcome of a store operation that was not OK. */
 void ngx_queues_api_store_error(ngx_queues_api_t *api,
     ngx_queues_store_result_t *result);
@@ -533,6 +540,9 @@ void ngx_queues_api_ping(ngx_queues_api_t *api, ngx_queues_api_reply_pt reply);
  * Done handlers of store calls, with the api as data.  Both call api->reply if
  * the client is still there, and release the operation.  The first responds to
  * a failed call itself; the second passes on any result.
+ *
+ * Only these set api->no_effect, and only while api->reply runs.  So a route with
+ * its own done handler, as for concurrent calls, leaves its outcome uncertain.
  */
 void ngx_queues_api_done(void *data, ngx_queues_store_result_t *result);
 void ngx_queues_api_done_any(void *data, ngx_queues_store_result_t *result);

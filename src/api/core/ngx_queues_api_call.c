@@ -23,6 +23,9 @@ void
 ngx_queues_api_started(ngx_queues_api_t *api, ngx_int_t rc)
 {
     if (rc == NGX_OK) {
+        api->effects++;
+        api->no_effect = 0;
+
         ngx_queues_http_op_hold(api->op);
         return;
     }
@@ -87,8 +90,12 @@ ngx_queues_api_done_any(void *data, ngx_queues_store_result_t *result)
 {
     ngx_queues_api_t *api = data;
 
+    api->effects -= result->no_effect;
+
     if (api->op->request) {
+        api->no_effect = (api->effects == 0);
         api->reply(api, result);
+        api->no_effect = 0;
     }
 
     ngx_queues_http_op_release(api->op);

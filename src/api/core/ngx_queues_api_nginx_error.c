@@ -163,6 +163,14 @@ ngx_queues_api_nginx_error(ngx_http_request_t *r, ngx_uint_t status,
         return NGX_ERROR;
     }
 
+    /* limit_req or limit_conn; an error page may follow a route that has run */
+
+    if (status == 503 && note->op == NULL && !r->internal
+        && ngx_queues_api_report_no_effect(r) != NGX_OK)
+    {
+        return NGX_ERROR;
+    }
+
     return surface->headers ? surface->headers(r) : NGX_OK;
 }
 

@@ -143,7 +143,7 @@ ngx_queues_sqs_next_source(ngx_queues_api_t *api)
                                           ngx_queues_api_done_any, api)
                == NGX_OK)
         {
-            ngx_queues_http_op_hold(api->op);
+            ngx_queues_api_started(api, NGX_OK);
             return;
         }
     }

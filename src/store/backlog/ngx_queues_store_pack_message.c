@@ -126,6 +126,7 @@ ngx_queues_pack_fail_send(ngx_queues_store_sending_t *send)
         .code = NGX_QUEUES_STORE_UNAVAILABLE,
         .reason = "the message could not be packed",
         .transient = 1,
+        .no_effect = 1,
         .root = &send->root
     };
 

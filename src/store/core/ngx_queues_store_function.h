@@ -103,6 +103,8 @@ typedef int64_t            ngx_queues_ACTIVE_t; /* of a reply: the number of
                                                 before done is called */
 #define NGX_QUEUES_FUNCTION_RESOURCE   0x10  /* waits for replicas too, but
                                                 stores no message */
+#define NGX_QUEUES_FUNCTION_LOOKUP     0x20  /* may precede a request's write,
+                                                and changes nothing itself */
 #define NGX_QUEUES_FUNCTION_FALLBACK   0x80  /* has a FUNCTION_read form, for a
                                                 Redis that rejects writes */
 

@@ -30,7 +30,7 @@ const ngx_queues_function_t  ngx_queues_store_log_extend_function = {
 
 const ngx_queues_function_t  ngx_queues_store_log_fits_function = {
     .name = "log_fits",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_LOOKUP,
     .args = ngx_queues_columns(ngx_queues_column_value(bytes, UINT))
 };
 

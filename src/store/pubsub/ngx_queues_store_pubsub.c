@@ -58,7 +58,7 @@ const ngx_queues_function_t  ngx_queues_store_topic_create_function = {
 
 const ngx_queues_function_t  ngx_queues_store_topic_get_function = {
     .name = "topic_get",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_LOOKUP,
     .args = ngx_queues_pubsub_name,
     .reply = ngx_queues_pubsub_topic_row
 };
@@ -183,7 +183,7 @@ const ngx_queues_function_t  ngx_queues_store_sub_exists_function = {
 
 const ngx_queues_function_t  ngx_queues_store_sub_get_function = {
     .name = "sub_get",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_LOOKUP,
     .args = ngx_queues_pubsub_name,
     .reply = ngx_queues_pubsub_sub_row
 };

@@ -162,7 +162,7 @@ const ngx_queues_function_t  ngx_queues_store_subscription_create_function = {
 
 const ngx_queues_function_t  ngx_queues_store_subscription_get_function = {
     .name = "subscription_get",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_LOOKUP,
     .args = ngx_queues_store_subscription_ref,
     .reply = ngx_queues_store_subscription_columns
 };

@@ -339,7 +339,7 @@ static const ngx_queues_function_t  ngx_queues_store_queue_create_function = {
 
 const ngx_queues_function_t  ngx_queues_store_queue_get_function = {
     .name = "queue_get",
-    .flags = NGX_QUEUES_FUNCTION_READS,
+    .flags = NGX_QUEUES_FUNCTION_READS|NGX_QUEUES_FUNCTION_LOOKUP,
     .args = ngx_queues_store_queue_ref_columns,
     .reply = ngx_queues_store_queue_columns
 };

@@ -104,6 +104,7 @@ ngx_queues_store_sqs_finalize(ngx_queues_store_sqs_receipts_t *ctx,
     own = *result;
     own.place.queue = ctx->queue;
     own.reply = &acked;
+    own.no_effect = 0;                  /* an earlier step may have had one */
 
     if (rc == NGX_ERROR) {
         own.code = NGX_QUEUES_STORE_UNAVAILABLE;
