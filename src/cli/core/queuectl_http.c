@@ -30,6 +30,7 @@ static struct curl_slist *queuectl_http_headers(queuectl_t *q,
 static void queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a, struct curl_slist *headers);
 static int queuectl_http_outcome_unknown(queuectl_answer_t *a);
+static int queuectl_http_is_rejection(CURL *curl, long status);
 static void queuectl_http_secure(queuectl_t *q, CURL *curl);
 static long queuectl_http_again(queuectl_t *q, queuectl_request_t *r,
     queuectl_answer_t *a, long tries);
@@ -219,11 +220,14 @@ queuectl_http_perform(queuectl_t *q, queuectl_request_t *r,
     a->message[0] = '\0';
     a->code = curl_easy_perform(curl);
     a->sent = a->status = a->retry_after = 0;
+    a->is_rejected = 0;
 
     curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &a->sent);
 
     if (a->code == CURLE_OK) {
         curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &a->status);
+
+        a->is_rejected = queuectl_http_is_rejection(curl, a->status);
 
         if (curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry) == CURLE_OK) {
             a->retry_after = retry > QUEUECTL_HTTP_PAUSE ? QUEUECTL_HTTP_PAUSE
@@ -289,7 +293,21 @@ queuectl_http_note_retry(queuectl_t *q, queuectl_answer_t *a, long seconds,
 static int
 queuectl_http_outcome_unknown(queuectl_answer_t *a)
 {
-    return a->code == CURLE_OK ? a->status >= 500 : a->sent != 0;
+    return a->code == CURLE_OK ? a->status >= 500 && !a->is_rejected
+                               : a->sent != 0;
+}
+
+
+static int
+queuectl_http_is_rejection(CURL *curl, long status)
+{
+    struct curl_header  *header;
+
+    return status / 100 == 4
+           || (curl_easy_header(curl, "Queues-Outcome", 0, CURLH_HEADER, -1,
+                                &header)
+               == CURLHE_OK
+               && strcmp(header->value, "rejected") == 0);
 }
 
 

@@ -32,6 +32,7 @@ typedef struct {
     long              sent;             /* bytes of the request; 0: none */
     long              status;           /* 0: no answer */
     long              retry_after;
+    int               is_rejected;      /* the last try had no effect */
     time_t            unsure_since;     /* start of the first try that failed
                                            but may have taken effect; or 0 */
     queuectl_buf_t    body;

@@ -117,7 +117,7 @@ queuectl_bulk_request(queuectl_t *q, queuectl_bulk_t *bulk, size_t first,
 
     /* only a rejection is sure to have changed nothing */
 
-    if (rc != QUEUECTL_OK && (a.unsure_since || a.status / 100 != 4)) {
+    if (rc != QUEUECTL_OK && (a.unsure_since || !a.is_rejected)) {
         bulk->unknown += (long long) n;
     }
 

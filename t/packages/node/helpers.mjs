@@ -56,7 +56,7 @@ export async function startProxy(handle) {
       return [reply.statusCode, await text(reply)]
     }
     const reply = await handle({ method, headers, url, body }, () => forward().catch(() => {}))
-    if (reply) response.writeHead(reply[0]).end(reply[1])
+    if (reply) response.writeHead(reply[0], reply[2]).end(reply[1])
     else response.destroy()
   })
   await once(server.listen(0, "127.0.0.1").unref(), "listening")

@@ -86,6 +86,7 @@ for (const [title, responses, expected] of [
   ["stays whole after another 429", [[429, ""]], [3, 3]],
   ["stays whole if it may be stored", [[502, ""], FULL], [3, 3, 3]],
   ["is then still split after a 400", [[502, ""], [400, ""]], [3, 3, 1, 1, 1]],
+  ["is split if an earlier 503 had no effect", [[503, "", { "Queues-Outcome": "rejected" }], FULL], [3, 3, 1, 1, 1]],
 ]) {
   it(`a batch ${title}`, async () => {
     const sizes = []
