@@ -3,6 +3,7 @@
 
 const PREFIX = document.documentElement.dataset.api
 const KEPT = "ngx_queues.session"
+const SESSION_ENDED = "Your API key or token is no longer valid. Log in again."
 
 // What a call goes to, unless it says another one: root is what its paths stand behind,
 // project what it takes for the name of one.
@@ -58,6 +59,7 @@ const subscriptionAt = (id) => `/subscriptions/${encodeURIComponent(id)}`
 // name it when it is lacking; read: makes something of the answer's text
 
 async function call(method, path, body, { as = session, headers = {}, api = QUEUES, has, needs, read = JSON.parse } = {}) {
+  if (!as) throw new Refused(401, "unauthenticated", SESSION_ENDED)        // in the middle of an action of several requests
   const text = body === undefined || typeof body === "string" ? body : JSON.stringify(body)
   const given = { ...headers }
   if (as.key) given.Authorization = `Bearer ${as.key}`
@@ -65,7 +67,7 @@ async function call(method, path, body, { as = session, headers = {}, api = QUEU
 
   const root = api.root(as)
   setScope(api, await identify(api, root))
-  const marked = (error) => Object.assign(error, { isUncertain: method !== "GET" && (error.status === 0 || error.status >= 500) })
+  const marked = (error, response) => Object.assign(error, { isUncertain: method !== "GET" && !isRejection(response) })
   const { response, answer } = await exchange(root + path, { method, headers: given, body: text }).catch((error) => { throw marked(error) })
 
   let parsed = null
@@ -78,12 +80,18 @@ async function call(method, path, body, { as = session, headers = {}, api = QUEU
   const told = refusal(response.status, parsed ?? {}, needs)
   if (response.ok || !told) {             // of somebody before the server, who may be busy as well
     identified.delete(root)               // a reload may have given the path to an application
-    throw marked(foreignResponse(api, response))
+    throw marked(foreignResponse(api, response), response)
   }
   const error = new Refused(response.status, told.code, told.message, { field: told.field, retryAfter: retryAfterOf(response) })
-  if (error.status === 401 && as === session) leave("Your API key or token is no longer valid. Log in again.")
-  throw marked(error)
+  if (error.status === 401 && as === session) leave(SESSION_ENDED)
+  throw marked(error, response)
 }
+
+/**
+ * Whether a failed request certainly changed nothing.
+ * @param {Response} [response]
+ */
+const isRejection = (response) => response !== undefined && (response.status < 500 || response.headers.get("Queues-Outcome") === "rejected")
 
 const CODES = { 403: "permission_denied", 429: "rate_limited", 503: "unavailable" }
 
@@ -124,6 +132,12 @@ function inWords(error) {
   }
 }
 
+/**
+ * Reports the failure of a button that has no dialog.
+ * @param {any} error
+ */
+const sayFailure = (error) => say(`${inWords(error)}${error.isUncertain ? " The request may have succeeded." : ""}`)
+
 // One dialog's idempotency keys: the same body always gets the same key.
 
 function idempotencyKeys() {
@@ -143,10 +157,12 @@ function idempotentPost(path) {
 // Waits out a rate limit or a short outage. If a request must not happen twice, a lost response ends the wait.
 
 async function withPatience(act, stopped, isIdempotent = true) {
+  let wasUncertain = false
   for (let tries = 0; ; tries++) {
     try {
       return await act()
     } catch (error) {
+      wasUncertain = error.isUncertain ||= wasUncertain       // a rejected retry says nothing about the earlier attempts
       if (!error.passing || error.status === 0 || tries === 5 || (error.isUncertain && !isIdempotent)) throw error
       const end = Date.now() + 1000 * Math.max(error.retryAfter || 1, tries)
       while (Date.now() < end && !stopped()) await new Promise((done) => { setTimeout(done, 100) })
