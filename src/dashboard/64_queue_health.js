@@ -28,11 +28,12 @@ class QueueHealth {
     const turn = (/** @type {"pause" | "resume"} */ verb) => async () => {
       try {
         const queue = await post(`${queueAt(page.queue.queue)}/${verb}`, {}, { has: "state" })
-        onChanged(await get(queueAt(queue.queue), { has: "counts" }))        // only a get has the problems
+        // Only a get has the problems. Its failure does not undo the change.
+        await get(queueAt(queue.queue), { has: "counts" }).then(onChanged, page.refreshCounts)
         ;(verb === "pause" ? this.resume : this.pause).focus()
         say(`Queue ${queue.name} ${verb}d.`)
       } catch (error) {
-        say(inWords(error))
+        sayFailure(error)
       }
     }
 

@@ -44,7 +44,7 @@ function subscriptionCard(page, onChange) {
       if (hadFocus) [...box.querySelectorAll("button")].find((b) => /^(Pause|Resume)$/.test(b.textContent))?.focus()
       page.again()
     } catch (error) {
-      say(inWords(error))
+      sayFailure(error)
     }
   }
 

@@ -134,7 +134,7 @@ function maintenance() {
       await look()
       focusTitle()
     } catch (error) {
-      say(inWords(error))
+      sayFailure(error)
     }
   }
   look().catch(() => {})                   // who may not know need not
