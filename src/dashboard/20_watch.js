@@ -6,7 +6,7 @@ const EVERY = 5000
 const AT_ONCE = 4
 const LATEST = 60000
 
-const watched = new Map()                 // element → { run, visible, due, busy }
+const watched = new Map()                 // element → { run, visible, due, busy, isStale }
 let resting = 0                           // until then nothing is asked for
 let wait = 0
 let clock
@@ -24,7 +24,7 @@ const eyes = new IntersectionObserver((entries) => {
 
 /** @type {(element: Element, run: () => Promise<{ intervals: number } | void>, failed?: (error: any) => void, delay?: number) => void} */
 function watch(element, run, failed = () => {}, delay = 0) {
-  watched.set(element, { run, failed, visible: false, due: Date.now() + delay, busy: false })
+  watched.set(element, { run, failed, visible: false, due: Date.now() + delay, busy: false, isStale: Boolean(watched.get(element)?.isStale) })
   eyes.unobserve(element)                 // only a new observation reports its visibility
   eyes.observe(element)
 }
@@ -52,6 +52,7 @@ function forget() {
   eyes.disconnect()
   watched.clear()
   clearTimeout(clock)
+  live()
 }
 
 function soon(delay = 0) {
@@ -87,6 +88,7 @@ async function ask(w) {
   w.due = Infinity                        // unless watchAgain() is called meanwhile
   try {
     const result = await w.run()
+    w.isStale = false
     w.due = Math.min(w.due, Date.now() + EVERY * (result?.intervals ?? 1))
     if (wait) {
       wait = 0
@@ -94,6 +96,7 @@ async function ask(w) {
     }
     askAgainForKinds()
   } catch (error) {
+    w.isStale = Boolean(error.passing)
     if (error.passing) {
       const now = Date.now()              // calls that were under way together fail as one
       if (now >= resting) wait = Math.min(wait ? wait * 2 : EVERY, LATEST)
@@ -108,17 +111,20 @@ async function ask(w) {
   soon(wait ? 200 : 0)
 }
 
-// the state of it, in the bar; read aloud only when it changes
+// The page is live only after a retry has succeeded: in an outage, the retry itself can take until its timeout.
 
 function live() {
+  const seconds = Math.ceil((resting - Date.now()) / 1000)
+  const isStale = watched.size > 0 && (seconds > 0 || [...watched.values()].some((w) => w.visible && w.isStale))
+  const text = isStale ? "Live updates are temporarily unavailable. This page may be out of date." : ""
+  const banner = at("stale")
+  if (banner.textContent !== text) banner.replaceChildren(...text ? [note(text, "warn")] : [])       // read aloud only once
+
   const line = at("live")
   if (!line) return
-  const seconds = Math.ceil((resting - Date.now()) / 1000)
-  line.textContent = seconds > 0 ? `unavailable, retrying in ${seconds} s` : "live"
-  line.className = seconds > 0 ? "badge bad" : "badge ok"
-  const state = at("live-state")
-  const text = seconds > 0 ? "Live updates are temporarily unavailable." : ""
-  if (state.textContent !== text) state.textContent = text
+  line.hidden = watched.size === 0
+  line.textContent = isStale ? `unavailable, retrying${seconds > 0 ? ` in ${seconds} s` : ""}` : "live"
+  line.className = isStale ? "badge bad" : "badge ok"
 }
 
 document.addEventListener("visibilitychange", () => {

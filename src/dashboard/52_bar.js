@@ -90,6 +90,5 @@ function bar() {
   kindLinks()
   at("what").replaceChildren(...(session === null ? [] : [
     h("span", { id: "shown-project" }, shownProject()),
-    h("span", { class: "badge ok", id: "live", "aria-hidden": "true" }, "live"),
-    h("span", { class: "hidden", id: "live-state", role: "status" })]))
+    h("span", { class: "badge ok", id: "live", "aria-hidden": "true", hidden: true })]))
 }
