@@ -102,7 +102,9 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
 
   /** @param {Refused} error */
   function fail(error) {
-    if (!session || (error.code === "cancelled" && page !== pages)) return close()
+    // After a logout, it stays only to report what earlier requests have done, or may have done.
+    if ((!session && !isStoppable && !wasLost) || (error.code === "cancelled" && page !== pages)) return close()
+    if (!session) cancel = "Close"
     if (error.isUncertain) {
       wasLost = true
       cancel = "Close"
@@ -111,6 +113,7 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
       else if (safeSeconds) setTimeout(warnOfRepeat, submittedAt + safeSeconds * 1000 - Date.now())
     }
     setRunning(false)
+    go.disabled = !session
 
     const fields = fieldsIn(dialog)
     const named = fieldNamed(fields.filter((shown) => !shown.hidden()), error.field)
@@ -120,7 +123,7 @@ function askIn({ title, inside, action, kind = "first", submit, cancel = "Cancel
       named.wrong(withLabels(error.message, fields, error.field))
       named.focus()
     } else {
-      (error.isUncertain ? back : go).focus()
+      (error.isUncertain || !session ? back : go).focus()
       problem.scrollIntoView({ block: "nearest" })
     }
   }

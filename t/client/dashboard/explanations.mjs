@@ -3,8 +3,9 @@
 import { createHmac } from "node:crypto"
 
 import { dialog, eventually, inDialog, within } from "./browser.mjs"
+import { holdChange } from "./dialogs.mjs"
 import { DESKTOP, PHONE, send, settle } from "./problems.mjs"
-import { press } from "./triage.mjs"
+import { press, visible } from "./triage.mjs"
 
 async function open(t, page, route, button, scope = page) {
   await t.visit(page, route)
@@ -176,6 +177,61 @@ export async function expiredToken(t) {
   await expire(() => true)
   await t.until(page, loggedOut)
   t.ok(await inDialog(page, "I have saved it").isVisible(), "so does a refresh, which leaves a new secret on the screen")
+  await inDialog(page, "I have saved it").click()
+  await page.unrouteAll()
+
+  const total = 250
+  await t.api("POST", "/queues", { name: "many" })
+  await t.api("POST", "/queues", { name: "other" })
+  for (let sent = 0; sent < total; sent += 10) await send(t, "many", 10)
+  const read = () => t.api("GET", "/queues/many")
+  const enter = async (route) => {
+    await page.unrouteAll()
+    await t.visit(page, route)
+    await t.login(page, { as })
+  }
+  const isClosable = async () => await inDialog(page, "Close").isEnabled() && await dialog(page).locator("button[type=submit]").isDisabled()
+
+  await enter("#/queues/many")
+  await press(page, "Edit settings")
+  await input(page, "Delay (seconds)").fill("5")
+  await page.evaluate(() => { window.said.length = 0 })
+  await expire(() => true)
+  await t.until(page, loggedOut)
+  await dialog(page).waitFor({ state: "detached" })
+  t.is([await page.evaluate(() => window.said), (await read()).delaySeconds], [[], 0], "an open form closes, and neither saves nor says so")
+
+  await enter("#/queues/other")
+  const change = await holdChange(page)
+  await press(page, "Send message")
+  await input(page, "Body").fill("x")
+  await inDialog(page, "Send").click()
+  await change.arrived()
+  await change.settle(true)
+  await inDialog(page, "Close").waitFor()
+  await expire((request) => request.method() === "POST")
+  await inDialog(page, "Send").click()
+  await dialog(page).getByText("The earlier request may have succeeded.").waitFor()
+  t.is([await isClosable(), await visible(t, "other")], [true, 1], "a repeat that gets 401 does not hide that the first send may be stored")
+  await inDialog(page, "Close").click()
+
+  // The token expires after a bulk action's first batch. Either its next batch or a refresh notices that first.
+  for (const [noticedBy, left] of [["a batch", total - 100], ["a refresh", total - 200]]) {
+    await enter("#/queues/many?search=order")
+    await press(page, "Delete all matches…")
+    const batch = await holdChange(page)
+    await inDialog(page, "Delete").click()
+    await batch.arrived()
+    await expire((request) => noticedBy === "a refresh" || request.method() === "POST")
+    if (noticedBy === "a refresh") await t.until(page, loggedOut)
+    await batch.settle(false)
+    await inDialog(page, "Close").waitFor()
+    t.is([await dialog(page).locator("p[role=status]").textContent(), await isClosable(), await visible(t, "many")], [`100 messages deleted. ${left} left.`, true, left],
+      `if ${noticedBy} gets 401, a bulk action reports how far it has come`)
+    if (noticedBy === "a refresh") await checkWidths(t, page, "bulk")
+    await inDialog(page, "Close").click()
+    await loggedOut.waitFor()
+  }
 }
 
 export async function failingProxy(t) {
