@@ -54,6 +54,8 @@ function keep(value) {
 const queueAt = (id) => `/queues/${encodeURIComponent(id)}`
 const subscriptionAt = (id) => `/subscriptions/${encodeURIComponent(id)}`
 
+const lostDeletes = new Set()             // URLs
+
 // body: what becomes JSON, or a text that is; has: what every answer of that kind has,
 // if some other server answers as well; needs: the permission, where the API does not
 // name it when it is lacking; read: makes something of the answer's text
@@ -67,7 +69,11 @@ async function call(method, path, body, { as = session, headers = {}, api = QUEU
 
   const root = api.root(as)
   setScope(api, await identify(api, root))
-  const marked = (error, response) => Object.assign(error, { isUncertain: method !== "GET" && !isRejection(response) })
+  const marked = (error, response) => {
+    const isUncertain = method !== "GET" && !isRejection(response)
+    if (isUncertain && method === "DELETE") lostDeletes.add(root + path)
+    return Object.assign(error, { isUncertain })
+  }
   const { response, answer } = await exchange(root + path, { method, headers: given, body: text }).catch((error) => { throw marked(error) })
 
   let parsed = null
@@ -82,6 +88,8 @@ async function call(method, path, body, { as = session, headers = {}, api = QUEU
     identified.delete(root)               // a reload may have given the path to an application
     throw marked(foreignResponse(api, response), response)
   }
+  // The repeat of a delete has reached its goal if it finds nothing.
+  if (method === "DELETE" && response.status === 404 && lostDeletes.delete(root + path)) return {}
   const error = new Refused(response.status, told.code, told.message, { field: told.field, retryAfter: retryAfterOf(response) })
   if (error.status === 401 && as === session) leave(SESSION_ENDED)
   throw marked(error, response)

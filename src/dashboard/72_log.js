@@ -14,10 +14,13 @@ async function logPage(name) {
   const options = h("div", {})
   const overview = h("section", { class: "card", "aria-label": "Counts" })
   const charts = h("section", { class: "charts", "aria-label": `Last ${MINUTES} minutes` })
-  const moving = h("div", { class: "stack" }, overview, charts, groups.node)
+  // One refresh draws the counts and the options, so it runs while any of these is on the screen.
+  const sections = h("div", { class: "stack" }, maintenance(), overview, charts, groups.node,
+    h("div", { class: "halves" }, h("div", { class: "stack" }, messages.node, dead.node),
+      h("div", { class: "stack" }, options, partitions.node)))
 
   page.again = () => {                     // after something was done
-    watchAgain(moving)
+    watchAgain(sections)
     for (const part of [messages, dead, partitions]) part.load()
   }
   page.changed = (now) => {
@@ -30,9 +33,7 @@ async function logPage(name) {
       h("div", {}, crumb, h("h1", { tabindex: "-1" }, named(name)), h("p", { class: "under" }, visibleText(labels(log)))),
       h("div", { class: "row", role: "group", "aria-label": "Actions" },
         button("Push a message", () => pushMessage(page), "first"), button("Delete…", () => deleteLog(page), "danger"))),
-    h("div", { class: "stack" }, maintenance(), moving,
-      h("div", { class: "halves" }, h("div", { class: "stack" }, messages.node, dead.node),
-        h("div", { class: "stack" }, options, partitions.node))))
+    sections)
 
   const see = (now, known) => {
     const samples = remember(sample(now, known.groups))
@@ -45,7 +46,7 @@ async function logPage(name) {
   page.changed(log)
   for (const part of [messages, dead, partitions]) part.load()
   const read = async () => [await oneLog(name), await groupsOf(name)]
-  watch(moving, async () => see(...await readLatest(() => page.log, read)), toldIn(overview, "log"))
+  watch(sections, async () => see(...await readLatest(() => page.log, read)), toldIn(overview, "log"))
 }
 
 const oneLog = (name, partitions = 1) =>

@@ -224,7 +224,7 @@ function purgeDead(page) {
     warning: `This deletes all dead letters in the log (${count(page.log.totals.deadLetter)} at the last refresh). This cannot be undone.`,
     async submit() {
       const { deleted } = await queen("DELETE", `/dlq?${new URLSearchParams({ queue: page.name })}`, "queen.admin.purgeDeadLetters")
-      say(`${plural(deleted, "dead letter")} deleted.`)
+      say(deleted ? `${plural(deleted, "dead letter")} deleted.` : "The log has no dead letters left.")
       page.again()
     },
   })

@@ -54,7 +54,7 @@ function queueCases(t) {
       ...await queue(name), ...saved, open: "Edit settings", fill: { "Delay (seconds)": "1" }, effect: async () => (await read(name)).delaySeconds,
     }),
     deleteQueue: async (name) => ({
-      ...await queue(name), open: "Delete queue…", fill: named(name), action: "Delete queue", repeat: "fails", effect: () => isGone(read(name)),
+      ...await queue(name), open: "Delete queue…", fill: named(name), action: "Delete queue", repeat: "works", effect: () => isGone(read(name)),
     }),
     purge: async (name) => ({
       ...await queue(name, {}, 1), open: "Purge…", fill: named(name), action: "Purge queue", effect: async () => 1 - (await read(name)).counts.visible,
@@ -90,7 +90,7 @@ function queueCases(t) {
       effect: (requests) => new Set(requests.map((request) => request.postDataJSON().signingSecret)).size,
     }),
     unsubscribe: async (name) => ({
-      ...await subscribed(name), open: "Delete…", action: "Delete subscription", repeat: "fails", effect: async () => 1 - (await subscriptions(name)).length,
+      ...await subscribed(name), open: "Delete…", action: "Delete subscription", repeat: "works", effect: async () => 1 - (await subscriptions(name)).length,
     }),
     async pauseGate() {
       await t.api("POST", "/gates/app/resume", {})
@@ -234,12 +234,13 @@ async function attempt(t, page, what, isLost, { route, card, open, fill = {}, ch
 
   await change.settle(isLost)
   if (isLost) {
+    const isDelete = change.requests[0].method() === "DELETE"        // its repeat finds nothing, which is no error
     await dialog(page).locator(".note.warn", { hasText: /may have (succeeded|been)/ }).waitFor()
     t.is(await footer.allTextContents(), ["Close", repeat ? action : "Repeat anyway"], `${what}: the button says whether a repeat is safe`)
     await t.shot(page, what.replace(/\W+/g, "-"))
-    if (repeat) await footer.last().click()
+    if (repeat || isDelete) await footer.last().click()
     if (repeat === "fails") await dialog(page).getByText("The earlier request may have succeeded.").waitFor()
-    if (repeat !== "works") await footer.first().click()
+    if (repeat !== "works" && !isDelete) await footer.first().click()
   }
   if (hasSecret) {
     t.is(await dialog(page).getByLabel("Signing secret", { exact: true }).inputValue(), change.requests[0].postDataJSON().signingSecret, `${what}: the secret is shown`)

@@ -137,6 +137,12 @@ export async function views(t) {
   t.is(await within(page, "Partitions").locator("thead th").allTextContents(), ["Partition", "Messages", "Newest"], "partitions have no count that contradicts the lag")
   await checkWidths(t, page, "log")
 
+  await page.setViewportSize(PHONE)
+  await within(page, "Options").evaluate((node) => node.scrollIntoView())
+  await page.evaluate(() => new Promise((done) => { requestAnimationFrame(() => requestAnimationFrame(done)) }))
+  await t.queen("POST", "/configure", { queue: "long", options: { leaseTime: 420 } })
+  t.ok(await t.until(page, within(page, "Options").getByText("7 min")), "a log's options are refreshed while its counts are off the screen")
+
   await t.pubsub("PUT", "/topics/events", {})
   await t.visit(page, "#/topics/events")
   await within(page, "Settings").waitFor()
