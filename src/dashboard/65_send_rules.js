@@ -4,7 +4,7 @@
 /**
  * @typedef {{ body: string, attributes?: Record<string, string>, groupId?: string, deduplicationId?: string, key?: string, priority?: number,
  *   delaySeconds?: number, deliverAt?: string }} NewMessage
- * @typedef {{ kind: string, maxMessageBytes: number, retentionSeconds: number, contentBasedDeduplication?: boolean }} SendLimits
+ * @typedef {{ kind: string, maxMessageBytes: number, retentionSeconds: number }} SendLimits
  */
 
 const MAX_ATTRIBUTES = 10
@@ -42,7 +42,7 @@ function checkDueTime({ delaySeconds, deliverAt }, retentionSeconds) {
 }
 
 /** @type {(message: NewMessage, queue: SendLimits) => void} */
-function checkMessage(message, { kind, maxMessageBytes, retentionSeconds, contentBasedDeduplication }) {
+function checkMessage(message, { kind, maxMessageBytes, retentionSeconds }) {
   const { body, attributes = {}, groupId, deduplicationId, key, priority = 0 } = message
   if (body === "") throw invalid("body", "Enter the message's text.")
   if (byteLength(body) > maxMessageBytes) {
@@ -52,7 +52,6 @@ function checkMessage(message, { kind, maxMessageBytes, retentionSeconds, conten
     if (id && !/^[ -~]{1,128}$/.test(id)) throw invalid(name, "Use 1 to 128 printable ASCII characters.")
   }
   if (kind === "fifo" && !groupId) throw invalid("groupId", "A FIFO queue needs a group ID.")
-  if (kind === "fifo" && !deduplicationId && !contentBasedDeduplication) throw invalid("deduplicationId", "This queue needs a deduplication ID.")
   if (key && deduplicationId) throw invalid("key", "Enter either a job key or a deduplication ID.")
   if (priority > MAX_PRIORITY) throw invalid("priority", `Enter a number from 0 to ${MAX_PRIORITY}.`)
   if (priority && groupId) throw invalid("priority", "A message with a group ID cannot have a priority.")

@@ -98,8 +98,8 @@ function described(s, reportQueue) {
   ]
 }
 
-// The API returns no header's value, so an edit can tell only by the names that someone has changed the headers.
-const HEADER_NAMES = "target.headers.names"
+// The API returns no header's value, so any update of a subscription may have changed its headers.
+const STORED_HEADERS = "target.headers.stored"
 
 function subscriptionFields(s, secret) {
   const kind = field("target.kind", "Deliver to", {
@@ -112,13 +112,14 @@ function subscriptionFields(s, secret) {
     wide: true, type: "url", value: s?.target.url ?? "", placeholder: "https://hooks.example.com/queues/orders",
     hint: "An HTTPS URL with a public hostname and a trusted certificate, or an http:// URL if the server allows it.",
   })
-  const keep = s?.target.headerNames && field(HEADER_NAMES, "Keep the stored headers", {
+  const keep = s?.target.headerNames && field(STORED_HEADERS, "Keep the stored headers", {
     type: "checkbox", wide: true, value: true,
     hint: `${s.target.headerNames.join(", ")}. Clear this to replace or remove them. A new host or location needs new headers.`,
   })
-  if (keep) keep.node.field.describe = () => `“Headers” is now ${s.target.headerNames.join(", ")}`
   const headers = pairsField("target.headers", "Header", "Optional, such as Authorization. Values are stored encrypted and never shown again.")
   headers.node.classList.add("wide")
+  ;(keep || headers).node.field.describe = () =>
+    `“Headers” is now ${s.target.headerNames?.join(", ") ?? "empty"} (their values are hidden, so any update of the subscription counts)`
   const format = field("target.format", "Format", {
     wide: true, options: [["batch", "Batch"], ["raw", "Raw"]], value: s?.target.format ?? "batch",
     hint: "Batch sends messages in a JSON envelope. Raw sends each message's body as its own request."
@@ -157,7 +158,7 @@ function subscriptionFields(s, secret) {
       target: {
         ...(kind.text === "location" ? { name: name.text } : { url: url.text }),
         ...(!headers.node.hidden && { headers: headers.pairs() ?? (keep && {}) }),
-        ...(s && { kind: kind.text, "headers.names": headers.node.hidden ? s.target.headerNames : Object.keys(headers.pairs() ?? {}) }),
+        ...(s && { kind: kind.text, "headers.stored": [s.updatedAt, s.target, keep?.input.checked] }),
         format: format.text,
         timeoutSeconds: timeout.number,
       },
@@ -201,7 +202,7 @@ function editSubscription(queue, draw) {
         .filter((name) => settings.includes(subscriptionSettingOf(`target.${name}`))))
       draw(await call("PATCH", subscriptionAt(current.subscription), changes).catch((error) => {
         if (error.field !== "target.headers" || changes.target?.headers || !current.target.headerNames) throw error
-        throw invalid(HEADER_NAMES, "The stored headers cannot go to another host or location. Clear this, and enter any headers again.")
+        throw invalid(STORED_HEADERS, "The stored headers cannot go to another host or location. Clear this, and enter any headers again.")
       }))
       return "Subscription saved. Changes apply from the next delivery."
     },

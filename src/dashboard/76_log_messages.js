@@ -144,10 +144,11 @@ function logMessage(m) {
   const groups = checkedGroups < totalGroups ? `${count(checkedGroups)} checked groups (the log has ${count(totalGroups)})` : plural(totalGroups, "group")
   return h("li", { class: "message" },
     h("header", {}, h("code", {}, named(m.transactionId)), h("span", {}, "in ", named(m.partition)), h("span", {}, "pushed ", moment(m.createdAt)),
+      m.producerSub && h("span", {}, "by ", named(m.producerSub)),
       h("span", { class: `badge ${STATUS_KINDS[status] ?? ""}` }, told),
       totalGroups > 0 && h("span", {}, `consumed by ${count(consumedBy)} of ${groups}`),
       leasedBy > 0 && h("span", {}, `leased by ${plural(leasedBy, "group")} until `, moment(leaseExpiresAt)),
-      m.producerSub && h("span", {}, "by ", named(m.producerSub)), m.traceId && h("span", {}, "trace ", named(m.traceId))),
+      m.traceId && h("span", {}, "trace ", named(m.traceId))),
     body(m.text))
 }
 

@@ -1,6 +1,6 @@
 // Every form that edits something. Each field is changed alone and then emptied, while the API changes the other settings or the same one.
 
-import { dialog, inDialog, within } from "./browser.mjs"
+import { dialog, eventually, inDialog, within } from "./browser.mjs"
 import { checkWidths } from "./explanations.mjs"
 import { PHONE } from "./problems.mjs"
 import { callersOf } from "./source.mjs"
@@ -350,7 +350,8 @@ async function tryFields(t, page, name, form) {
       if (!firstShown) await t.shot(page, `${name}-${route.split("/").at(-1)}`)
       firstShown ??= shown
 
-      await writeAll(form, (path) => !writes(changes ?? validTrial(trials)[1], path))
+      const own = changes ?? validTrial(trials)[1]
+      if (!writes(own, "target.headers")) await writeAll(form, (path) => !writes(own, path))        // any update may have changed a header's value
       const before = flat(await read())
       await enter(page, label, input)
       const seen = await save(page)
@@ -456,11 +457,15 @@ export async function neighbours(t) {
 
   const path = `/subscriptions/${(await t.api("POST", "/subscriptions", { queueId: "jobs", target: { name: "other" } })).subscription}`
   await page.reload()
-  await press(page, "Edit…")
-  await enter(page, "Headers", addPair("Header", "X-Mine", "1"))
-  await t.api("PATCH", path, { target: { headers: { Authorization: "x" } } })
-  t.is(CONFLICT.exec(await save(page))?.[1], "“Headers” is now Authorization", "headers are shown by their names")
-  await leave(page)
+  for (const [what, replace] of [["adds", async () => {}], ["replaces", () => enter(page, "Keep the stored headers", false)]]) {
+    const { updatedAt } = await t.api("GET", path)
+    await press(page, "Edit…")
+    await replace()
+    await enter(page, "Headers", addPair("Header", "Authorization", "mine"))
+    await eventually(async () => (await t.api("PATCH", path, { target: { headers: { Authorization: what } } })).updatedAt !== updatedAt)
+    t.ok(CONFLICT.exec(await save(page))?.[1].startsWith("“Headers” is now Authorization"), `a colleague ${what} a header of the same name`)
+    await leave(page)
+  }
 
   await t.visit(page, "#/gates")
   await press(page, "Pause…")

@@ -13,6 +13,14 @@ async function errorAfter(page, action) {
   return dialog(page).locator(".field:has(.error:not([hidden]))").evaluate((node) => `${node.field.label}: ${node.querySelector(".error").textContent}`)
 }
 
+function isRejected(t, queue, values) {
+  const number = (label) => values[label] && Number(values[label])
+  return t.ask("POST", `/v1/organizations/o/projects/${t.project}/queues/${queue}/messages`, {
+    body: values.Body ?? "x", attributes: values.attributes, groupId: values["Group ID"], deduplicationId: values["Deduplication ID"], key: values["Job key"],
+    priority: number("Priority"), delaySeconds: number("Delay (seconds)"), deliverAt: values["Deliver at"] && `${values["Deliver at"]}:00Z`,
+  }, { "Idempotency-Key": crypto.randomUUID() }).then(() => false, (error) => error.message.includes(": 400 "))
+}
+
 export async function sendMistakes(t) {
   await t.api("POST", "/queues", { name: "jobs", retentionSeconds: 7200, maxMessageBytes: 1024, deduplicationWindowSeconds: 60, fairGroups: true, priorities: true })
   await t.api("POST", "/queues", { name: "jobs.fifo", kind: "fifo" })
@@ -49,11 +57,11 @@ export async function sendMistakes(t) {
     ["jobs", { Priority: "10" }, /^Priority: .* 0 to 9/],
     ["jobs", { Priority: "1", "Group ID": "a" }, /^Priority: .* group/],
     ["jobs.fifo", { "Deduplication ID": "a" }, /^Group ID: /],
-    ["jobs.fifo", { "Group ID": "a" }, /^Deduplication ID: /],
   ]) {
     await fill(queue, values)
     const error = await errorAfter(page, "Send")
-    t.ok(wanted.test(error), `${queue}: ${wanted}`, error)
+    t.ok(wanted.test(error), `the form rejects it: ${wanted}`, error)
+    if (!error.includes("past")) t.ok(await isRejected(t, queue, values), "and so does the server")
     if (error.includes("731 d")) await t.check(page, "phone", "send")
   }
   t.is(requests, [], "no mistake reaches the server")
@@ -62,6 +70,10 @@ export async function sendMistakes(t) {
   await inDialog(page, "Send").click()
   await t.said(page, /stored/)
   t.is((await t.api("GET", "/queues/jobs")).counts.delayed, 1, "a message at the limits is stored")
+
+  await fill("jobs.fifo", { "Group ID": "a" })
+  await inDialog(page, "Send").click()
+  t.ok(await t.said(page, /stored/), "a FIFO message needs no deduplication ID")
 }
 
 export async function words(t) {
