@@ -142,6 +142,29 @@ subtest 'a full Redis' => sub {
     is(codes($_), '', "$_ with room") for qw{p/idle small/idle};
 };
 
+subtest 'a Redis that evicts a small cache' => sub {
+    my $shared = NgxQueues::RedisServer->new(aof => 1, config => [qw/--maxmemory 16mb --maxmemory-policy volatile-lru/]);
+    my $node = NgxQueues::Server->new(redis => $shared, http => 'queues_project_limit o/p memory=2m;',
+                                      accept => 'appendfsync memory_high slow_disk shared_database');
+    my $queue = NgxQueues::Queue->new($node, name => 'jobs');
+    my $fill = "for i = 1, ARGV[2] do redis.call('SET', ARGV[1] .. i, ARGV[3], unpack(ARGV, 4)) end";
+    my $cache = sub { $shared->command(SET => "cached:$_[0]", 'x' x 1000, EX => 3600) };
+    my @problems;
+
+    $shared->command(EVAL => $fill, 0, 'permanent:', 100_000, 1);
+    $shared->command(EVAL => $fill, 0, 'cached:', 8000, 'x' x 1000, EX => 3600);
+
+    for my $round (1 .. 25) {
+        $cache->("$round:$_") for 1 .. 20;
+        findings($node);
+        push @problems, summary($node->client->get($queue->path)->{json});
+    }
+
+    like($shared->command(qw/INFO stats/), qr/^evicted_keys:[1-9]/m, 'it is at maxmemory');
+    is(join('', @problems), '', 'but rejects no send');
+    $node->finish(allow => [qr/queues/]);
+};
+
 for my $count ('all', 1) {
     subtest "a missing replica, with queues_redis_replicas $count" => sub {
         $server->configure(http => "$http queues_redis_replicas $count 100ms;");

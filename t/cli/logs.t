@@ -285,7 +285,7 @@ is(join(' ', $r->{out} =~ /^Status +(\w+)$/mg) . $r->{err}, 'pending ' x 248 . '
    'the statuses of more than one response');
 is(logs(qw/messages seen --limit 2/)->{err}, "queuectl: showing the newest 2; use --limit N for more\n", 'a part');
 $q->push('seen', map +{ payload => $_, partition => 'other' }, 1 .. 800);
-like(logs(qw/messages seen --limit 2000 --raw/)->{err}, qr/only 1000 .* use --partition/, 'the limit of several partitions');
+like(logs(qw/messages seen --limit 2000 --raw/)->{err}, qr/incomplete after 1000; use --partition/, 'the limit of several partitions');
 like(logs(qw/group w seen/)->{out}, qr/^seen +other +0 +800 /m, 'a group lags in a partition that it has not read');
 like(logs(qw/configure seen --lease-time 0/)->{out}, qr/^Lease time +1m$/m, 'a lease time of 0 is 60 seconds');
 
@@ -310,7 +310,7 @@ is(logs(qw/dead plain --json/)->{json}[0]{consumerGroup}, '__QUEUE_MODE__', "JSO
 my $slow = NgxQueues::Server->new(
     node_of => $s, http => 'limit_req_zone "x" zone=slow:1m rate=40r/s;',
     locations => 'location /api/v1/ { queues_queen_api o/p; }'
-                 . 'location ~ /retry$ { limit_req zone=slow burst=999; queues_queen_api o/p; }');
+                 . 'location ~ /(retry|messages)$ { limit_req zone=slow burst=999; queues_queen_api o/p; }');
 
 bury('race', map +{ payload => $_ }, 1 .. 120);
 
@@ -325,6 +325,14 @@ is("$r->{status} $r->{err}", '0 queuectl: ' . (120 - $deleted) . " messages push
    "of those that were there, $deleted were not any more");
 cmp_ok($deleted, '>', 20, 'which are more than the rest of the list');
 is(dead('race'), 0, 'no other one was passed over');
+
+$q->push('busy', 1 .. 1000);
+$run = $c->start({ env => { QUEUES_URL => $slow->url } }, qw/logs messages busy --limit 5000 --json/);
+$q->push('busy', $_) for 1001 .. 1300;
+
+my @listed = map { $_->{data} } @{ $c->end($run)->{json} };
+
+is("@listed", join(' ', reverse 1 .. $listed[0]), 'pushes do not shift the pages of a list');
 $slow->finish;
 
 bury('bad', 1 .. 4);

@@ -47,7 +47,9 @@ my @genuine = map { $_ . random_text(400_000) } 1 .. 12;
 my @requests = map { [start($_, 'genuine'), start("forged $_", 'wrong')] } @genuine;
 
 is(statuses(map { $_->[1] } @requests), join(' ', (401) x 12), 'forged requests get 401');
-is(statuses(map { $_->[0] } @requests), join(' ', (200) x 12), "the others get the application's response");
+is(join(' ', map { $_->{status} . ($_->{headers}{'queues-outcome'} // '') }
+             $client->wait_all([map { $_->[0] } @requests])),
+   join(' ', (200) x 12), "the others get the application's response, which is not marked as rejected");
 is_deeply([sort map { sha256_hex($_->{body}) } $app->requests],
           [sort map { sha256_hex($_) } @genuine], 'it has exactly those, whole');
 

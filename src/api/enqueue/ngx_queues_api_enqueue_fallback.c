@@ -23,6 +23,7 @@ ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,
     ngx_http_core_loc_conf_t  *clcf;
 
     static ngx_str_t  allow = ngx_string("Allow");
+    static ngx_str_t  outcome = ngx_string("Queues-Outcome");
     static ngx_str_t  retry_after = ngx_string("Retry-After");
 
     r = api->op->request;
@@ -46,6 +47,11 @@ ngx_queues_api_enqueue_respond(ngx_queues_api_t *api, ngx_uint_t status,
     header = ngx_queues_api_last_header(&r->headers_out.headers,
                                         status == NGX_HTTP_NOT_ALLOWED
                                         ? &allow : &retry_after);
+    if (header) {
+        header->hash = 0;
+    }
+
+    header = ngx_queues_api_last_header(&r->headers_out.headers, &outcome);
     if (header) {
         header->hash = 0;
     }

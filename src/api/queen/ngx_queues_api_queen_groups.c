@@ -303,7 +303,7 @@ ngx_queues_api_queen_one_group(ngx_queues_api_t *api)
         && ngx_queues_api_queen_capture(api, "group", &args.group) == NGX_OK)
     {
         args.names.elts = &query.queue;
-        args.names.nelts = (query.queue.data != NULL);
+        args.names.nelts = (query.queue.len != 0);
 
         ngx_queues_api_invoke(api, ngx_queues_store_log_group, &args,
                               ngx_queues_api_queen_group_respond);

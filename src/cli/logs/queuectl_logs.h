@@ -100,7 +100,7 @@ queuectl_exit_e queuectl_logs_message(queuectl_t *q, queuectl_span_t message);
  */
 
 queuectl_exit_e queuectl_logs_messages_page(queuectl_t *q, const char *kind,
-    long long limit, long long offset, queuectl_answer_t *a);
+    long long limit, long long offset, const char *to, queuectl_answer_t *a);
 queuectl_exit_e queuectl_logs_messages_print(queuectl_t *q,
     queuectl_span_t page, long long *n);
 

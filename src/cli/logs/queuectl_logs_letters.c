@@ -92,7 +92,7 @@ queuectl_logs_dead(queuectl_t *q)
         rc = queuectl_logs_messages_page(q, "dlq",
                                          left < QUEUECTL_LOGS_DEAD_PAGE
                                          ? left : QUEUECTL_LOGS_DEAD_PAGE,
-                                         got, &a);
+                                         got, NULL, &a);
 
         if (rc == QUEUECTL_OK) {
             rc = queuectl_logs_messages_print(q, a.json, &n);
@@ -166,7 +166,7 @@ queuectl_logs_retry_all(queuectl_t *q, queuectl_progress_t *progress)
     do {
         moved = 0;
         rc = queuectl_logs_messages_page(q, "dlq", QUEUECTL_LOGS_DEAD_PAGE, 0,
-                                         &a);
+                                         NULL, &a);
 
         if (rc == QUEUECTL_OK && progress->total == 0) {
             queuectl_json_member_number(a.json, "total", &progress->total);

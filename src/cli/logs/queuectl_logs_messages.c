@@ -35,18 +35,45 @@ const queuectl_command_t  queuectl_logs_messages_commands[] = {
 };
 
 
+/* Offsets count from the newest message, so later pushes must be left out. */
+
+static queuectl_exit_e
+queuectl_logs_messages_end(queuectl_t *q, queuectl_buf_t *to)
+{
+    queuectl_exit_e    rc;
+    queuectl_span_t    newest = { 0 };
+    queuectl_answer_t  a;
+
+    rc = queuectl_logs_messages_page(q, "messages", 1, 0, NULL, &a);
+
+    if (rc == QUEUECTL_OK
+        && queuectl_json_next(queuectl_json_get(a.json, "messages"), &newest)
+        && queuectl_json_member_text(newest, "createdAt", to))
+    {
+        rc = queuectl_sleep(1);     /* until no push can get that timestamp */
+    }
+
+    queuectl_http_free(&a);
+
+    return rc;
+}
+
+
 static queuectl_exit_e
 queuectl_logs_messages(queuectl_t *q)
 {
     int                has_more, truncated;
     long long          n, limit, offset, previous;
+    queuectl_buf_t     to = { 0 };
     queuectl_exit_e    rc;
     queuectl_span_t    pagination;
     queuectl_answer_t  a;
 
     rc = queuectl_logs_message_form(q);
+    rc = rc ? rc : queuectl_logs_messages_end(q, &to);
 
     if (rc != QUEUECTL_OK) {
+        queuectl_buf_free(&to);
         return rc;
     }
 
@@ -58,7 +85,8 @@ queuectl_logs_messages(queuectl_t *q)
 
     do {
         previous = offset;
-        rc = queuectl_logs_messages_page(q, "messages", limit - n, offset, &a);
+        rc = queuectl_logs_messages_page(q, "messages", limit - n, offset,
+                                         to.data, &a);
         rc = rc ? rc : queuectl_logs_messages_print(q, a.json, &n);
 
         if (rc == QUEUECTL_OK) {
@@ -73,6 +101,8 @@ queuectl_logs_messages(queuectl_t *q)
     } while (rc == QUEUECTL_OK && has_more && offset > previous && n < limit
              && !queuectl_interrupts());
 
+    queuectl_buf_free(&to);
+
     if (rc != QUEUECTL_OK) {
         return rc;
     }
@@ -81,8 +111,8 @@ queuectl_logs_messages(queuectl_t *q)
         queuectl_note(q, "showing the newest %lld; use --limit N for more", n);
 
     } else if (truncated) {
-        queuectl_note(q, "only %lld of the queue's messages can be listed "
-                         "together; use --partition PARTITION for the others", n);
+        queuectl_note(q, "the list is incomplete after %lld; use --partition "
+                         "PARTITION for the other messages", n);
 
     } else if (n == 0) {
         queuectl_note(q, "no messages");
@@ -94,7 +124,7 @@ queuectl_logs_messages(queuectl_t *q)
 
 queuectl_exit_e
 queuectl_logs_messages_page(queuectl_t *q, const char *kind, long long limit,
-    long long offset, queuectl_answer_t *a)
+    long long offset, const char *to, queuectl_answer_t *a)
 {
     queuectl_buf_t   path, time = { 0 };
     queuectl_exit_e  rc;
@@ -115,6 +145,7 @@ queuectl_logs_messages_page(queuectl_t *q, const char *kind, long long limit,
                         queuectl_logs_api_group(queuectl_text(q, "group")));
     queuectl_path_query(&path, "from", time.len ? time.data
                                                 : QUEUECTL_LOGS_BEGINNING);
+    queuectl_path_query(&path, "to", to);
     queuectl_buf_print(&path, "&limit=%lld&offset=%lld", limit, offset);
     queuectl_buf_free(&time);
 

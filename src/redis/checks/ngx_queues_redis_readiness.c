@@ -92,8 +92,7 @@ ngx_queues_redis_readiness_is_full(ngx_queues_redis_inspect_t *inspect)
 {
     return ngx_queues_redis_memory_known(inspect)
            && inspect->max_memory && inspect->used_memory > inspect->max_memory
-           && (inspect->volatile_policy[0] ? !inspect->has_cache
-                                           : !inspect->may_evict);
+           && !inspect->can_make_room;
 }
 
 
