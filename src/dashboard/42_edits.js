@@ -42,7 +42,7 @@ function editIn({ title, read, form, confirm, save, settingOf = (path) => path.s
 
       const fields = fieldsIn(h("div", {}, fresh.nodes)).filter((f) => !f.hidden())
       const describe = (/** @type {string[]} */ paths) => [...new Set(paths.flatMap((path) => fieldNamed(fields, path)?.describe() ?? []))].join("; ")
-      throw new Refused(409, "conflict", "Nothing was saved, because a setting has changed since this form opened. "
+      throw new Refused(409, "conflict", `Nothing was saved, because a setting has changed since this form opened${known.length > 1 ? ", perhaps by your earlier save" : ""}. `
         + `${describe(conflicts) || describe(foreign)}. To change it, open the form again.`)      // another change can have hidden its field
     }
 

@@ -55,7 +55,11 @@ const delaysField = (stored, hint, wide = false) => field("retryPolicy.delaysSec
 })
 
 /** @param {string} text */
-const readDelays = (text) => numberList(text, /^(\d{1,9})([smhd]?)$/, "retryPolicy.delaysSeconds", 20, "delays, such as 5s, 5m, 2h")
+function readDelays(text) {
+  const delays = numberList(text, /^(\d{1,9})([smhd]?)$/, "retryPolicy.delaysSeconds", 20, "delays, such as 5s, 5m, 2h")
+  if (delays.some((seconds) => seconds < 1 || seconds > DELAY_UNITS.d)) throw invalid("retryPolicy.delaysSeconds", "Each delay must be from 1s to 24h.")
+  return delays
+}
 
 /**
  * @param {RateLimit | null | undefined} stored

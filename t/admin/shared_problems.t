@@ -143,19 +143,18 @@ subtest 'a full Redis' => sub {
 };
 
 subtest 'a Redis that evicts a small cache' => sub {
-    my $shared = NgxQueues::RedisServer->new(aof => 1, config => [qw/--maxmemory 16mb --maxmemory-policy volatile-lru/]);
+    my $shared = NgxQueues::RedisServer->new(aof => 1,
+        config => [qw/--maxmemory 16mb --maxmemory-policy volatile-lru --maxmemory-eviction-tenacity 0/]);
     my $node = NgxQueues::Server->new(redis => $shared, http => 'queues_project_limit o/p memory=2m;',
                                       accept => 'appendfsync memory_high slow_disk shared_database');
     my $queue = NgxQueues::Queue->new($node, name => 'jobs');
     my $fill = "for i = 1, ARGV[2] do redis.call('SET', ARGV[1] .. i, ARGV[3], unpack(ARGV, 4)) end";
-    my $cache = sub { $shared->command(SET => "cached:$_[0]", 'x' x 1000, EX => 3600) };
     my @problems;
 
     $shared->command(EVAL => $fill, 0, 'permanent:', 100_000, 1);
-    $shared->command(EVAL => $fill, 0, 'cached:', 8000, 'x' x 1000, EX => 3600);
 
-    for my $round (1 .. 25) {
-        $cache->("$round:$_") for 1 .. 20;
+    for my $round (1 .. 10) {
+        $shared->command(EVAL => $fill, 0, "cached:$round:", 1000, 'x' x 1000, EX => 3600);
         findings($node);
         push @problems, summary($node->client->get($queue->path)->{json});
     }

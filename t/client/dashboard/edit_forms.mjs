@@ -175,7 +175,7 @@ async function editSubscription(t) {
     },
   }), await subscribed("to-location", { name: "hook" }, {
     removals: { "target.headers": { target: { headers: { "X-Theirs": "1" } } }, "target.url": { target: { url, headers: {} } } },
-    settings: { "target.name": ["hook", "hook"], "target.headers.X-Stored": ["1", "2"], maxConcurrency: [5, 6] },
+    settings: { "target.name": ["hook", "hook"], "target.headers.X-Stored": ["1", "1"], maxConcurrency: [5, 6] },
     fields: {
       "Keep the stored headers": [[false, { "target.headerNames": null }]],
       "Location name": [required, [async (page) => {
@@ -384,7 +384,7 @@ async function tryConflict(t, page, what, form, label, [input, changes], colleag
   await colleague()
   const theirs = flat(await form.read())
   const isTheirs = (settings) => JSON.stringify(settings) === JSON.stringify(sorted(theirs))
-  if (isTheirs(opened)) return leave(page)
+  if (isTheirs(opened)) t.ok(false, `${what}: the colleague's update has an effect`)
 
   await enter(page, label, input)
   const seen = await save(page)
@@ -401,8 +401,11 @@ export async function conflicts(t) {
         const trial = validTrial(trials)
         const removal = form.removals?.[settingOf(Object.keys(trial[1])[0])]
         const what = `${name} ${form.route}: ${label}`
-        await tryConflict(t, page, `${what}, changed`, form, label, trial, () => writeAll(form, (path) => writes(trial[1], path)))
-        if (removal) await tryConflict(t, page, `${what}, removed`, form, label, trial, () => form.write(removal))
+        const written = Object.entries(form.settings).filter(([path]) => writes(trial[1], path)).map(([, values]) => values)
+        const canChange = written.some(([initial, meanwhile]) => initial !== meanwhile)
+        const isAbsent = written.length > 0 && written.every(([initial]) => initial === null)
+        if (canChange) await tryConflict(t, page, `${what}, changed`, form, label, trial, () => writeAll(form, (path) => writes(trial[1], path)))
+        if (removal && !isAbsent) await tryConflict(t, page, `${what}, removed`, form, label, trial, () => form.write(removal))
       }
     }
   }

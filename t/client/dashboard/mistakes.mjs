@@ -90,6 +90,7 @@ export async function words(t) {
     ["Pause on", "410", "Retry delays: “Pause on” needs retry delays. Enter some, or empty that too."],
     ["Retry delays", "1 ".repeat(21), "Retry delays: Enter 1 to 20 delays, such as 5s, 5m, 2h."],
     ["Retry delays", ",", "Retry delays: Enter 1 to 20 delays, such as 5s, 5m, 2h."],
+    ["Retry delays", "5s, 25h", "Retry delays: Each delay must be from 1s to 24h."],
     ["Format", "batch", 'Format: The field “Format” must be "raw" while the subscription has “Signature”. Remove that setting too.'],
   ]) {
     await press(within(page, "Subscription"), "Edit…")

@@ -19,7 +19,7 @@ export async function policies(t) {
   await edit()
   await input("Retry delays").fill("5s, soon")
   await inDialog(page, "Save").click()
-  await dialog(page).getByText("Enter delays such as").waitFor()
+  await dialog(page).getByText("Enter 1 to 20 delays, such as").waitFor()
   await input("Retry delays").fill("5, 90s 2h")
   await input("Pause on").fill("410, 200")
   await dialog(page).getByText(await rejection(page, () => inDialog(page, "Save").click())).waitFor()
