@@ -81,7 +81,7 @@ export async function errorLabels(t) {
 
   for (const [route, button, values, action, wanted] of [
     ["#/queues/orders", "Edit…", { Endpoint: "https://b.example.com/" }, "Save", /^The stored headers cannot go to another host/],
-    ["#/queues/orders", "Edit…", { "Pause on": "410" }, "Save", /“Retry delays”/],
+    ["#/queues/orders", "Edit…", { "Pause on": "410" }, "Save", /^“Pause on” needs retry delays/],
     ["#/queues/orders", "Edit settings", { "Dead-letter queue": "no-such" }, "Save", /“Dead-letter queue”/],
     ["#/queues/orders", "Edit settings", { "Retention (seconds)": "1000" }, "Save", /“Retention”/],
     ["#/queues/orders", "Send message", { Body: "x", "Delay (seconds)": "7199" }, "Send", /the queue's “Retention”/],

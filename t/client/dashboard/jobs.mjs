@@ -1,6 +1,6 @@
 // Priorities, unique jobs, progress, finished jobs, and the project's schedules.
 
-import { dialog, inDialog, previews, submitRejected, within } from "./browser.mjs"
+import { dialog, inDialog, previews, within } from "./browser.mjs"
 import { inEveryView } from "./problems.mjs"
 import { press, search } from "./triage.mjs"
 
@@ -12,7 +12,7 @@ export async function jobOptions(t) {
   const submit = async (name) => {
     const [request] = await Promise.all([page.waitForRequest((sent) => sent.method() !== "GET"), inDialog(page, name).click()])
     await dialog(page).first().waitFor({ state: "detached" })
-    return Object.entries(request.postDataJSON()).filter(([field]) => /finished|priorities/.test(field)).map(([, value]) => value)
+    return Object.entries(request.postDataJSON()).filter(([field]) => /finishedRetention|priorities/.test(field)).map(([, value]) => value)
   }
 
   await press(page, "Create queue")
@@ -20,7 +20,7 @@ export async function jobOptions(t) {
   t.is([await input("Priorities").isVisible(), await input("Keep finished jobs").isVisible()], [false, false], "a FIFO queue has neither setting")
   await input("Kind").selectOption("standard")
   await input(/^Name/).fill("jobs")
-  t.is(await submit("Create queue"), [0, false, false], "both settings are off by default")
+  t.is(await submit("Create queue"), [0, false], "both settings are off by default")
   await press(page, "Edit settings")
   await input("Priorities").check()
   await input("Keep finished jobs").fill("7d")
@@ -36,7 +36,7 @@ export async function jobOptions(t) {
   }
   await t.api("POST", "/queues/jobs/messages", { body: "ordinary" })
   await compose("10")
-  await submitRejected(page, "Send")
+  await inDialog(page, "Send").click()
   t.is(await input("Priority").getAttribute("aria-invalid"), "true", "an invalid priority is reported at its field")
   await input("Priority").fill("5")
   await t.shot(page, "send")

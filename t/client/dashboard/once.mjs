@@ -125,7 +125,14 @@ export async function redriveOnce(t) {
   await dialog(page).getByText("A repeat can also move the messages that have failed again since.").waitFor()
   t.is(await dialog(page).getByRole("status").textContent(), "15 visible messages at the last refresh.", "a lost response is not reported as 0 messages")
   await inDialog(page, "Repeat anyway").click()
-  t.is(await t.said(page, /moved/), "At least 10 messages moved.", "nor does a repeat claim the whole count")
+  t.is(await t.said(page, /moved/), "At least 10 messages moved. None are left.", "nor does a repeat claim the whole count")
+
+  await create("done")
+  await deadLetter(t, "done", 2)
+  await page.route(/redrive$/, (route) => route.fetch().then(() => route.abort()), { times: 1 })
+  await start("done")
+  await inDialog(page, "Repeat anyway").click()
+  t.is(await t.said(page, /further/), "The repeat moved no further messages. None are left.", "a repeat that finds nothing says so")
 
   await create("some")
   await deadLetter(t, "some", 15)
