@@ -319,19 +319,24 @@ local function tell_lane(out, t, g, one, b)
 end
 
 
--- Returns the numbers of up to count partitions, in order.  Those in which the
--- group may lag are chosen first, then others with its cursors.
-local function select_partitions(log, group, count)
+-- Returns the numbers of up to count partitions, in order: those with the group's
+-- cursors, but with unread, first those in which it may lag.
+local function select_partitions(log, group, count, unread)
     if count == 0 then
         return {}
     end
 
-    -- leased partitions have the highest scores
-    local numbers = call('ZRANGE', group.ready, '0', Lib.text(count - 1), 'REV')
+    local numbers = {}
 
-    Lib.extend(numbers, call('ZRANGEBYSCORE', log.p.noted,
-                             '(' .. Lib.text(group.seen), '+inf',
-                             'LIMIT', '0', Lib.text(count)))
+    if unread then
+        -- leased partitions have the highest scores
+        numbers = call('ZRANGE', group.ready, '0', Lib.text(count - 1), 'REV')
+
+        Lib.extend(numbers, call('ZRANGEBYSCORE', log.p.noted,
+                                 '(' .. Lib.text(group.seen), '+inf',
+                                 'LIMIT', '0', Lib.text(count)))
+    end
+
     Lib.extend(numbers, Lib.names(call('HSCAN', group.cursors, '0', 'COUNT',
                                        Lib.text(count))[2]))
     numbers = Lib.distinct(numbers)
@@ -346,7 +351,7 @@ end
 
 
 -- log_group: a group on one queue, or on its first 100, with the lanes in which
--- it has a cursor or lags, 1,000 in all.
+-- it has a cursor, 1,000 in all.  unread adds the others in which it lags.
 -- Cost: O(queues + lanes).
 function Group.log_group(root, args)
     local c, out, left = Log.call(root), {}, LANES
@@ -359,7 +364,7 @@ function Group.log_group(root, args)
         local g = t and Lane.group_named(t, args.group)
 
         if g then
-            local ls, lanes = select_partitions(t, g, left), {}
+            local ls, lanes = select_partitions(t, g, left, args.unread), {}
 
             for _, one in ipairs(Group.group_lanes(t, g, ls)) do
                 one.cur = one.cur or implied_cursor(t, g, one.lane, b)

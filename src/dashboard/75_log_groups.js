@@ -75,7 +75,7 @@ const PARTITIONS = 1000
 function showPartitions(page, group) {
   const list = h("div", {})
   const load = loader(list, async () => {
-    const logs = await queen("GET", `${groupAt(group)}?${new URLSearchParams({ queue: page.name })}`, "queen.read.groups")
+    const logs = await queen("GET", `${groupAt(group)}?${new URLSearchParams({ queue: page.name, includeUnread: true })}`, "queen.read.groups")
     if (!Object.hasOwn(logs ?? {}, page.name)) return [note("This group has been deleted.")]
     const { partitions } = logs[page.name]
     if (partitions.length === 0) return [h("p", { class: "muted" }, "No partition has messages for this group.")]

@@ -92,7 +92,9 @@ like($cli->run({ stdin => '{"payload":1,"trace_id":"k"}' }, qw/logs push l --jso
 
 $cli->ok(qw/logs push l 1/);
 
-for my $source ([qw/messages l/], [qw/pop l/]) {
+$cli->ok(qw/logs ack --dlq/, $cli->ok(qw/logs pop l --group g/)->{out} =~ /^Handle +(\S+)$/m);
+
+for my $source ([qw/messages l/], [qw/pop l/], [qw/dead l/]) {
     unlike($cli->ok({ stdin => $cli->ok('logs', @$source, '--json')->{out} },
                     qw/logs push copy --jsonl/)->{err},
            qr/warning/, "the output of logs $source->[0] has no unknown field");

@@ -62,10 +62,11 @@ __DATA__
 --- request eval
 [::queen_push('one', qw/a b/), 'GET /api/v1/pop/queue/two?consumerGroup=reader',
  'GET /api/v1/pop/queue/one/partition/a?consumerGroup=reader&autoAck=true',
- map { "GET /api/v1/consumer-groups$_" } '/reader?queue=one', '/reader?queue=none', '/reader?queue=', '?queue=one']
---- error_code eval: [201, 204, 200, 200, 200, 200, 200]
+ map { "GET /api/v1/consumer-groups$_" } '/reader?queue=one', '/reader?queue=one&includeUnread=true',
+ '/reader?queue=none', '/reader?queue=', '?queue=one']
+--- error_code eval: [201, 204, (200) x 6]
 --- response_body_like eval
-['queued', '^$', 'messages',
+['queued', '^$', 'messages', '^\{"one":\{"partitions":\[\{"partition":"a",[^}]+\}\]\}\}$',
  '^\{"one":\{"partitions":\[\{"partition":"a",[^}]+"offsetLag":0,[^}]+\},\{"partition":"b",[^}]+"offsetLag":1,[^}]+\}\]\}\}$',
  '^\{\}$', '"one":.*"two":', '"totalLag":1,"totalConsumed":1,']
 

@@ -298,7 +298,7 @@ subtest 'the alert rules agree with the table' => sub {
 
     my $rules = slurp("$top/docs/examples/prometheus/alerts.yml");
     my ($excluded) = $rules =~ /queues_redis_risk\{check!~"(.*?)"/;
-    my @with_own_rule = $rules =~ /queues_redis_risk\{check=~"(.*?)"/g;
+    my @with_own_rule = $rules =~ /^ +(?:expr: )?queues_redis_risk\{check=~"(.*?)"/mg;
 
     is_deeply([ sort split /\|/, $excluded ],
               [ sort qw/disk_error eviction data_loss declaration_failing

@@ -24,8 +24,8 @@
       .order = NGX_QUEUES_PROBLEM_FIRST, .scope = ngx_string("shared"),       \
       .message = ngx_string(message_),                                        \
       .advice = ngx_string("The operator finds the cause and the fix with "   \
-                           "\"queuectl doctor\", which needs the permission " \
-                           "queues.diagnostics.") }
+                           "\"queuectl doctor\", which needs the "            \
+                           "permission queues.diagnostics.") }
 
 #define ngx_queues_problem_is_shared(problem)                                 \
     ngx_queues_text_is(&(problem)->scope, "shared")

@@ -133,6 +133,10 @@ ngx_int_t ngx_queues_api_queen_read_string(ngx_queues_api_input_t *in,
 ngx_int_t ngx_queues_api_queen_read_bool(ngx_queues_api_input_t *in,
     void *member);
 
+/* in a query: any value but "true" and "1" leaves the flag as it is */
+ngx_int_t ngx_queues_api_queen_read_flag(ngx_queues_api_input_t *in,
+    void *member);
+
 /* any value as it was written, also null */
 ngx_int_t ngx_queues_api_queen_read_json(ngx_queues_api_input_t *in,
     void *member);

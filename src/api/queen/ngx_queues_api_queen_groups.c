@@ -11,10 +11,11 @@
 
 
 typedef struct {
-    ngx_str_t  queue;
-    uint64_t   limit;
-    ngx_str_t  after;        /* the last row of the previous page */
-    ngx_str_t  after_queue;
+    ngx_str_t   queue;
+    uint64_t    limit;
+    ngx_str_t   after;        /* the last row of the previous page */
+    ngx_str_t   after_queue;
+    ngx_uint_t  unread;
 } ngx_queues_api_queen_groups_t;
 
 
@@ -37,6 +38,8 @@ static const ngx_queues_api_field_t  ngx_queues_api_queen_group_query[] = {
     ngx_queues_api_field("queue", ngx_queues_api_queen_read_queue,
                          ngx_queues_api_queen_groups_t, queue,
                          .flags = NGX_QUEUES_API_ALWAYS),
+    ngx_queues_api_field("includeUnread", ngx_queues_api_queen_read_flag,
+                         ngx_queues_api_queen_groups_t, unread),
     ngx_queues_api_null_field
 };
 
@@ -302,6 +305,7 @@ ngx_queues_api_queen_one_group(ngx_queues_api_t *api)
         == NGX_OK
         && ngx_queues_api_queen_capture(api, "group", &args.group) == NGX_OK)
     {
+        args.unread = query.unread;
         args.names.elts = &query.queue;
         args.names.nelts = (query.queue.len != 0);
 

@@ -100,9 +100,7 @@ ngx_queues_api_queen_read_autopilot(ngx_queues_api_input_t *in, void *member)
 }
 
 
-/* Any value but "true" and "1" leaves the flag as it is. */
-
-static ngx_int_t
+ngx_int_t
 ngx_queues_api_queen_read_flag(ngx_queues_api_input_t *in, void *member)
 {
     *(ngx_uint_t *) member |= ngx_queues_api_queen_is_true(&in->value.raw);

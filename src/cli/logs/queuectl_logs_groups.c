@@ -96,6 +96,7 @@ queuectl_logs_group(queuectl_t *q)
                        queuectl_logs_api_group(q->arguments[0]), NULL);
     queuectl_path_query(&path, "queue",
                         q->narguments == 2 ? q->arguments[1] : NULL);
+    queuectl_path_query(&path, "includeUnread", "true");
     rc = queuectl_call(q, "GET", &path, NULL, &a);
 
     queuectl_table_init(&table, headings, 7);

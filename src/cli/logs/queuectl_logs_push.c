@@ -112,7 +112,7 @@ queuectl_logs_push_object(queuectl_t *q, queuectl_span_t payload,
         "id", "producerSub", "createdAt", "partitionId", "leaseId",
         "consumerGroup", "queue", "errorMessage", "retryCount", "failedAt",
         "queuePath", "namespace", "task", "status", "queueStatus", "busStatus",
-        "leaseExpiresAt", NULL
+        "consumption", "deadLetterId", "leaseExpiresAt", NULL
     };
 
     jsonl = line && queuectl_given(q, "jsonl");

@@ -32,7 +32,7 @@ sub all_pages {
 sub summary {
     my %row;
 
-    @row{qw/lagging lag consumed/} = @{ f('log_group', 'g', $_[0]) }[7, 8, 11];
+    @row{qw/lagging lag consumed/} = @{ f('log_group', 'g', 1, $_[0]) }[7, 8, 11];
 
     return \%row;
 }
@@ -80,7 +80,7 @@ subtest 'the lag after a seek to a time is exact in many partitions' => sub {
     f('log_seek', 'g', 'timed', '', now_ms() - 5000);
 
     is_deeply(summary('timed'), { lagging => 100, lag => 100, consumed => 0 }, 'in the summary');
-    is(f('log_group', 'g', 'timed')->[12], 100, 'and only those partitions are listed');
+    is(f('log_group', 'g', 1, 'timed')->[12], 100, 'and only those partitions are listed');
 };
 
 subtest 'beyond the work limit, the lag comes from the counters' => sub {
@@ -88,7 +88,7 @@ subtest 'beyond the work limit, the lag comes from the counters' => sub {
     log_pop('wide', lane => 'p1', auto => 1);
 
     is_deeply(summary('wide'), { lagging => 2001, lag => 2000, consumed => 1 }, 'the partitions are an upper bound');
-    is(f('log_group', 'g', 'wide')->[12], 1000, 'and 1,000 are listed');
+    is(f('log_group', 'g', 1, 'wide')->[12], 1000, 'and 1,000 are listed');
 };
 
 subtest 'only consumed messages are counted' => sub {

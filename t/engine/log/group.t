@@ -33,7 +33,7 @@ sub groups {
 }
 
 sub group {
-    my @rest = @{ f('log_group', @_) };
+    my @rest = @{ f('log_group', @_, 1) };
     my @rows;
 
     while (@rest) {

@@ -92,7 +92,7 @@ my %do = (
     },
     look => sub {
         fine('NOQUEUE', @$_) for [ 'log_get', any(@queues) ], [ 'log_groups', '', 100 ],
-            [ 'log_group', any(@groups) ], [ 'log_lagging', 10, 100 ], [ 'log_queues', @queues ],
+            [ 'log_group', any(@groups), 1 ], [ 'log_lagging', 10, 100 ], [ 'log_queues', @queues ],
             [ 'log_lanes', any(@queues), 0, 10 ], [ 'log_overview', '' ],
             [ 'log_messages', any('', @queues), any('', 'p1'), '', '',
               now_ms() - 1000 * int rand 400, now_ms(), int rand 30, 50 ];
@@ -148,7 +148,7 @@ for my $name (grep { log_q($_) } @queues) {
            join(' ', stored($name)), "$group gets all that is there of $name");
         is((grep { $_ eq $group } map { my @g = @{ $r->call('HGETALL', lkey('lg', log_q($name))) };
             @g } 1)[0], $group, 'and is registered');
-        my @row = @{ f('log_group', $group) };
+        my @row = @{ f('log_group', $group, 1) };
         my ($at) = grep { $row[$_] eq $group && $row[$_ + 1] eq $name } 0 .. $#row - 1;
         is($row[$at + 8], 0, 'it has no lag');
     }

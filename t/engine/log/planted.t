@@ -79,7 +79,7 @@ my %calls = (
         f(@$_) for [ 'log_get', 'q' ], [ 'log_lanes', 'q', 0, 9 ], [ 'log_queues', 'q' ],
             [ 'log_names', ('') x 4 ],
             [ 'log_labels', 'N', '', 9 ], [ 'log_overview', '' ], [ 'log_groups', '', 9 ],
-            [ 'log_group', 'g' ], [ 'log_lagging', 1, 9 ], [ 'log_message', $q, 1, 'm1' ],
+            [ 'log_group', 'g', 1 ], [ 'log_lagging', 1, 9 ], [ 'log_message', $q, 1, 'm1' ],
             [ 'log_messages', 'q', '', '', '', 1, now_ms(), 0, 9 ],
             [ 'log_volume', '', '', '', 0, now_ms(), 60_000, '', '', 0, 0 ],
             [ 'log_traces', $q, 1, 'm1' ], [ 'log_trace_names', 9, 0 ];
