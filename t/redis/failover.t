@@ -195,7 +195,9 @@ is($c->get($q->path)->{status}, 503, 'nothing works');
 $admin->call(qw/CLIENT KILL TYPE normal/);
 $t->run(0.5);
 
-my $lines = grep { !/Redis request failed/ && /\[error\]/ }
+# The periodic inspection reports the tiny maxmemory only if it falls in this time.
+
+my $lines = grep { !/Redis request failed|\(check "/ && /\[error\]/ }
     split /\n/, substr $s->error_log, $length;
 
 cmp_ok($lines, '<', 20, "what the links say of it: $lines lines");
