@@ -9,7 +9,7 @@ use warnings;
 use Digest::SHA 'hmac_sha256_hex';
 use Time::HiRes 'sleep';
 
-use NgxQueues::Docs 'block';
+use NgxQueues::Docs 'blocks';
 use NgxQueues::Metrics;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::Queue;
@@ -30,7 +30,7 @@ sub start_guide {
     my (%options) = @_;
 
     my $app_port = $options{app_port};
-    my $guide = block('docs/deploy.md', qr/^queues_secret_file /m);
+    my $guide = join '', map { $_->{text} } blocks('docs/deploy.md');
     my $secret_file = temp_dir() . '/stripe.secret';
     my $http = join '', $guide =~ /^(queues_(?:spool|project_limit|signature|queue) .*\n)/mg;
     my ($inbox) = $guide =~ m{^(location = /webhooks/.*\n)}m;

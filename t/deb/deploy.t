@@ -22,18 +22,6 @@ my $examples = '/usr/share/doc/libnginx-mod-http-queues/examples/systemd';
 
 sub sh { return $machine->sh($_[0]) }
 
-sub main_redis {
-    return sh(<<'END');
-redis-cli config get '*' | paste - - | sort
-redis-cli --scan | sort | xargs redis-cli mget
-redis-cli info keyspace
-redis-cli function list
-systemctl cat redis-server
-systemctl show -p InvocationID redis-server
-find /etc/redis/redis.conf /var/lib/redis -type f | sort | xargs md5sum
-END
-}
-
 sub load_alerts {
     my $file = '/etc/prometheus/prometheus.yml';
     my %entries = $machine->step(qr/^rule_files:/) =~ /^(\w+):\n((?: .*\n)+)/mg;
@@ -44,7 +32,7 @@ sub load_alerts {
         sh("cat >$file <<'END'\n${text}END");
     }
 
-    return sh($machine->step(qr/promtool/));
+    return $machine->with_reload($machine->step(qr/promtool/));
 }
 
 sub status {
@@ -55,13 +43,13 @@ sub status {
 }
 
 subtest 'the first time' => sub {
-    my $before = main_redis();
+    my $before = $machine->main_redis;
 
     $machine->follow;
     sh('systemctl start prometheus; until curl -fs http://127.0.0.1:9090/-/ready; do sleep 1; done');
     load_alerts();
 
-    is(main_redis(), $before, "the application's Redis has the same configuration, data and process");
+    is($machine->main_redis, $before, "the application's Redis has the same configuration, data and process");
     is(sh("$redis_cli config get appendfsync"), "appendfsync\nalways\n", "the queues' Redis syncs each write");
     is(sh("$redis_cli config get port"), "port\n0\n", 'and has no port');
     like(sh("runuser -u nobody -- $redis_cli ping || true"), qr/Permission denied/, 'other users cannot reach it');
@@ -75,6 +63,7 @@ subtest 'the first time' => sub {
     is(status($jobs, '/etc/shop-app.key'), 403, "so is the application's");
     is(status('/_app'), 404, 'the push target is internal');
     like(sh('curl -fsS http://127.0.0.1:8080/queues/'), qr/<html/, 'the dashboard is served on loopback');
+    like(sh('curl -fsS http://127.0.0.1:8080/metrics'), qr/^queues_build_info/m, 'so are the metrics');
     is(status('/queues/'), 410, 'and the site keeps that path');
 
     my ($url, $time, $mac, $body) = sh(NgxQueues::Deployment::query('SELECT * FROM webhooks'))
@@ -235,7 +224,7 @@ subtest 'backups' => sub {
     $machine->eventually($latest, qr/\A(?!\Q$previous\E)/, 'the timer makes a backup');
 
     my $snapshot = sh($latest) =~ s/\n//r;
-    my $before = main_redis();
+    my $before = $machine->main_redis;
 
     sh('queuectl send restored later; rm -r /var/lib/nginx/queues/*');
     $machine->restore($snapshot);
@@ -243,7 +232,7 @@ subtest 'backups' => sub {
 
     is(sh($receive), "saved\n", 'with its message');
     is(sh("$long receive long --ack --raw | base64 -d"), sh('seq 1000'), 'and the backlog directory');
-    is(main_redis(), $before, "the application's Redis is unchanged");
+    is($machine->main_redis, $before, "the application's Redis is unchanged");
 
     sh('queuectl send restored new');
     $machine->cut_power;

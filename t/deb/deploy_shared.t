@@ -33,7 +33,8 @@ subtest 'the upgrade' => sub {
     $machine->sh($machine->step(qr/^apt-get/) . 'systemctl restart nginx');
     $machine->follow;
 
-    is($machine->sh($checksums), $before, 'the current guide changes no configuration');
+    is($machine->sh("sed -i /queues_dashboard/d /etc/nginx/conf.d/queues.conf; $checksums"), $before,
+       'the current guide only adds the dashboard');
     has_one_redis();
     ok($machine->has_welcomed(1, $job), 'a job that waited has run');
 };

@@ -152,7 +152,8 @@ END
 
     $machine->bring;
     $machine->follow;
-    is($machine->sh("$CHECKSUMS; $REDIS_PROCESS"), $before, 'the current guide changes no configuration');
+    is($machine->sh("sed -i /queues_dashboard/d /etc/nginx/conf.d/queues.conf; $CHECKSUMS; $REDIS_PROCESS"), $before,
+       'the current guide only adds the dashboard');
 
     restores($machine, 'the copied backup program works with the restore');
     $machine->sh('ln -sfb /usr/sbin/queues-backup /usr/local/sbin/');

@@ -31,7 +31,7 @@ my ($run, $printed) = launch(PORT => $port, RUN_DIR => "$dir/run");
 like($printed, qr{AWS_ENDPOINT_URL_SQS=http://127\.0\.0\.1:\d+$}m,
      'the endpoint is printed') or die "make run failed\n";
 
-my ($setup, @steps) = grep { $_->{kind} =~ /^(?:sh|text)$/ } blocks('docs/compatible/sqs.md');
+my ($setup, @steps) = grep { $_->{kind} =~ /^(?:sh|text)$/ && $_->{text} !~ m{/etc/nginx} } blocks('docs/compatible/sqs.md');
 my ($worker) = grep { $_->{text} =~ /celery -A/ } @steps;
 my $key = slurp("$dir/run/key") =~ s/\n//r;
 my $client = NgxQueues::Client->new(port => $port, key => $key);

@@ -15,6 +15,7 @@ use JSON::PP 'encode_json';
 use POSIX 'mkfifo';
 use Test::More;
 
+use NgxQueues::Docs 'block';
 use NgxQueues::Process qw/reap slurp spurt temp_dir/;
 use NgxQueues::Server;
 use NgxQueues::Sqs;
@@ -22,6 +23,7 @@ use NgxQueues::SqsPrograms qw/build_programs start_program/;
 use NgxQueues::Wait;
 
 my $MESSAGES = 'queues.messages.send,queues.messages.receive';
+my ($MANUAL_PERMISSIONS) = block('docs/compatible/sqs.md', qr/keys create/) =~ /--permissions (\S+)/;
 my $NGINX_WORKERS = 3;
 my $TIMEOUT = 600;
 my @QUEUES = qw/jobs jobs.fifo/;
@@ -45,7 +47,8 @@ my ($server, $sqs, $dir, $worker, $sender);
 
 sub start_server {
     $server = NgxQueues::Server->new(
-        NgxQueues::Sqs::server_options(go => "$MESSAGES *", spring => "queues.get,$MESSAGES *"),
+        NgxQueues::Sqs::server_options(go => "$MESSAGES *", spring => "queues.get,$MESSAGES *",
+                                       manual => "$MANUAL_PERMISSIONS *"),
         workers => $NGINX_WORKERS, redis => { aof => 1, clock => 1 });
     $sqs = NgxQueues::Sqs->new($server);
     $dir = temp_dir();
@@ -250,6 +253,20 @@ subtest SDKs => sub {
     }
 
     is(stored('batched'), 0, "Java's batch manager has deleted its messages");
+    $server->finish;
+};
+
+subtest "the manual's listener, with the manual's key" => sub {
+    start_server();
+
+    my $pid = start(work => { AWS_ACCESS_KEY_ID => 'other', SQS_KEY_ID => 'manual' }, @$java, 'interop.Worker', 'manual');
+
+    eventually('it starts', sub { slurp("$dir/work") =~ /Started Worker/ });
+    $sqs->call(SendMessage => QueueUrl => 'signups', MessageBody => 'Ada');
+    eventually('creates its queue, and finishes a job', sub { slurp("$dir/work") =~ /^Welcome, Ada$/m && !stored('signups') });
+
+    kill TERM => $pid;
+    reap($pid, 60);
     $server->finish;
 };
 

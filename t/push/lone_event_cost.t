@@ -12,7 +12,7 @@ use List::Util 'sum0';
 use Test::More;
 
 use NgxQueues::Calls;
-use NgxQueues::Docs 'block';
+use NgxQueues::Docs 'blocks';
 use NgxQueues::Idle;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::StoppedPush;
@@ -26,7 +26,7 @@ my $secret_file = temp_dir() . '/stripe.secret';
 
 spurt($secret_file, "$SECRET\n", oct 600);
 
-my $guide = block('docs/deploy.md', qr/^queues_secret_file /m);
+my $guide = join '', map { $_->{text} } blocks('docs/deploy.md');
 my $inbox = join '', $guide =~ m{^(queues_(?:spool|project_limit|signature|queue acme/shop/inbox) .*\n)}mg;
 my $push = NgxQueues::StoppedPush->new(
     http => $inbox =~ s{/var/lib/nginx}{%%DIR%%}r =~ s{secret_file=\K[^;]+}{$secret_file}r

@@ -76,6 +76,16 @@ sub step {
     return $text;
 }
 
+# The guide's commands that write nginx's configuration, without the rest of their steps
+
+sub nginx_commands {
+    my ($self) = @_;
+
+    return join '', slurp("$top/$self->{page}") =~ m{^( \[\ -s\ /etc/nginx/stripe \N* \n
+                                                      | \N* queues\.conf\ <<'END' \n .*? ^END \n
+                                                      | \N* sed\ -i \N* \n \N* queues\.conf \n )}msgx;
+}
+
 sub unused_steps {
     my ($self) = @_;
 
@@ -94,26 +104,58 @@ for worker in $old; do while [ -e $worker ]; do sleep 0.5; done; done
 AFTER
 }
 
-# The commands in $redis replace the step "Configure Redis".
-
-sub follow {
-    my ($self, $redis) = @_;
-
-    $self->sh($self->step($_)) for qr/^apt-get/, qr/keys create admin/;
-    $self->sh($redis // $self->step(qr/appendonly|^queues-setup/));
-    $self->sh($self->step(qr/^queues_secret_file /m));
+sub add_include {
+    my ($self) = @_;
 
     my $include = $self->step(qr/\Ainclude /) =~ s/\n//r;
     my $site = '/etc/nginx/sites-enabled/shop';
 
-    $self->sh("grep -q queues.conf $site || sed -i '/server_name/a $include' $site");
+    return $self->sh("grep -q queues.conf $site || sed -i '/server_name/a $include' $site");
+}
 
-    unlike($self->with_reload($self->step(qr/^nginx -t/m)), qr/\[warn\].*queues/, 'nginx has no warning');
-    $self->eventually($self->step(qr/doctor/), qr/^No problems found\.\n\z/m, 'nor has doctor');
+# Where the guide says "reload nginx"
 
-    $self->with_reload($self->step($_)) for qr/^ExecStart/m, qr/keys create shop-app/;
-    $self->eventually('queuectl queues workers jobs --json', qr/"workerId"/, 'the worker starts');
-    is($self->sh($self->step(qr/jobs\.send/)), "Welcome, user 7\n", 'and finishes a job');
+sub reload {
+    my ($self) = @_;
+
+    return unlike($self->with_reload("nginx -t && systemctl reload nginx\n"), qr/\[warn\].*queues/, 'nginx has no warning');
+}
+
+sub has_no_problems {
+    my ($self) = @_;
+
+    return $self->eventually($self->step(qr/doctor/), qr/^No problems found\.\n\z/m, 'doctor finds no problem');
+}
+
+# Pastes the guide's blocks in their order, up to the first webhook. The commands in $redis
+# replace the step "Configure Redis".
+
+sub follow {
+    my ($self, $redis) = @_;
+
+    for my $text (map { $_->{text} } blocks($self->{page})) {
+        last if $text =~ /^webhook\(\)/;
+
+        $self->{pasted}{$text} = 1;
+
+        if ($text =~ /^queues-setup/) {
+            $self->sh($redis // $text);
+        } elsif ($text =~ /\Ainclude /) {
+            $self->add_include;
+        } elsif ($text =~ /doctor/) {
+            $self->has_no_problems;
+        } elsif ($text =~ /jobs\.send/) {
+            $self->eventually('queuectl queues workers jobs --json', qr/"workerId"/, 'the worker starts');
+            is($self->sh($text), "Welcome, user 7\n", 'and finishes a job');
+        } elsif ($text =~ /reload nginx/) {
+            $self->with_reload($text);
+        } else {
+            $self->sh($text);
+        }
+    }
+
+    $self->reload;
+    $self->has_no_problems;
 
     my $count = $self->webhooks;
 
@@ -145,6 +187,22 @@ sub send_test_webhooks {
 
     return like($self->sh($self->step(qr/^webhook\(\)/)), qr/"$field".* 200\n.*matches no secret.* 401\n\z/s,
                 'the signed webhook is accepted, and the forged one is rejected');
+}
+
+# The settings, data and process of the application's Redis
+
+sub main_redis {
+    my ($self) = @_;
+
+    return $self->sh(<<'END');
+redis-cli config get '*' | paste - - | sort
+redis-cli --scan | sort | xargs redis-cli mget
+redis-cli info keyspace
+redis-cli function list
+systemctl cat redis-server
+systemctl show -p InvocationID redis-server
+find /etc/redis/redis.conf /var/lib/redis -type f | sort | xargs md5sum
+END
 }
 
 sub query { return "sqlite3 -cmd '.timeout 60000' /var/lib/shop.db '$_[0]'" }

@@ -37,13 +37,13 @@ sub deploy {
 
     $self->sh($self->step(qr/keys create admin/));
     $self->sh($setup) if $setup;
-    $self->sh($self->step(qr/^queues_secret_file /m));
+    $self->sh($self->nginx_commands);
     $self->sh($self->step(qr/config set endpoint/) =~ s/^queuectl doctor\n//mr);
     $self->add_test_server;
 
     return if !$setup;
 
-    $self->with_reload($self->step(qr/^nginx -t/m));
+    $self->with_reload("nginx -t && systemctl reload nginx\n");
 
     return $self->await_queues;
 }

@@ -40,6 +40,18 @@ import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 class Settings {
 END
 
+    spurt("$settings/Listener.java", <<'END' . block($PAGE, qr/\@SqsListener/) . "}\n");
+package interop;
+
+import io.awspring.cloud.sqs.annotation.SqsListener;
+import org.springframework.context.annotation.Profile;
+import org.springframework.stereotype.Component;
+
+@Component
+@Profile("manual")
+class Listener {
+END
+
     spurt("$settings/settings.go", <<'END' . block($PAGE, qr/func newClient/));
 package main
 
@@ -53,7 +65,7 @@ import (
 END
 
     my $classpath = maven_build(
-        't/interop/sqs/java', "$settings/Settings.java" => 'src/main/java/interop/Settings.java');
+        't/interop/sqs/java', map { ("$settings/$_.java" => "src/main/java/interop/$_.java") } qw/Settings Listener/);
 
     return ([@JAVA, '-cp', $classpath],
             go_build('t/interop/sqs/go', "$settings/settings.go" => 'worker/settings.go'),

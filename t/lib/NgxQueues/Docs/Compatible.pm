@@ -8,6 +8,7 @@ use warnings;
 
 my @elsewhere = (
     ['docs/operate/queuectl.md', 'sh', qr/./, 't/docs/cli_docs.t'],
+    ['docs/compatible/sqs.md', 'sh', qr{/etc/nginx}, 't/deb/deploy_first.t'],
     (map { ['docs/compatible/sqs.md', $_, qr/./, 't/docs/guides_sqs.t'] } qw/sh python yaml/),
     (map { ['docs/compatible/sqs.md', $_, qr/./, 't/interop/sqs.t'] } qw/java go/),
     (map { ['docs/jobs/frameworks.md', $_, qr/./, 't/docs/guides_frameworks.t'] } qw/php ruby yaml/),
