@@ -21,10 +21,11 @@ my $module = 'libnginx-mod-http-queues';
 my $link = '/etc/nginx/modules-enabled/50-mod-http-queues.conf';
 
 my $version = current_version();
+my $built = "$version+deb" . (slurp('/etc/debian_version') =~ s/\..*//sr);
 my @packages = grep { !/-dbgsym_/ } glob "$top/build/deb/*.deb";
 
 is(join(' ', map { basename($_) =~ s/_[^_]*$//r } @packages),
-   "${module}_$version queuectl_$version", 'the packages, of this version')
+   "${module}_$built queuectl_$built", 'the packages, of this version')
     or BAIL_OUT('make deb');
 
 for my $package (@packages) {
@@ -150,7 +151,7 @@ cmp_ok(length($before), '>', 100_000, 'there are files');
 
 # install
 
-is((lines($installation, 0))[0], 'make deb', 'the packages are those of make');
+is((lines($installation, 0))[0], 'make dist', 'the packages are those of make');
 $root->copy(@packages);
 page($installation, 1);
 have('new', 1, 'nginx has been reloaded with the module');
@@ -248,7 +249,7 @@ END
 sh('queuectl send first kept');
 
 for my $package (@packages) {
-    my $next = "$dir/" . (basename($package) =~ s/_\Q$version\E_/_${version}_next_/r);
+    my $next = "$dir/" . (basename($package) =~ s/_\Q$built\E_/_${built}_next_/r);
 
     system("dpkg-deb -R $package $dir/next"
            . " && sed -i 's/^Version: .*/&+next/' $dir/next/DEBIAN/control"
@@ -263,7 +264,7 @@ my ($install, $upgrade) = grep { !/^#/ } split /\n/, block('docs/upgrading.md', 
 
 like($install, qr/^apt-get install /, 'an upgrade');
 sh($install, 120);
-is(said("dpkg-query -W -f '\${Version}' $module"), "$version+next", 'is installed');
+is(said("dpkg-query -W -f '\${Version}' $module"), "$built+next", 'is installed');
 have('old', 1, 'a reload goes on with the code that there was');
 sh($upgrade);
 have('new', 0, 'until nginx has taken over from itself');
