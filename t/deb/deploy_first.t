@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# The required steps of docs/deploy.md, beside Debian's stock Redis with a cache. They are pasted
-# all at once, and then comes one optional step at a time. The last release's server repeats them.
+# The required steps of docs/deploy.md, beside Debian's stock Redis with a cache. Then comes
+# one optional step at a time. The last release's server repeats the required ones.
 
 use strict;
 use warnings;
@@ -16,7 +16,27 @@ my $QUEUES_REDIS = 'redis-cli -s /run/redis-queues/redis.sock';
 
 my ($required_part) = slurp("$NgxQueues::Process::top/docs/deploy.md") =~ /\A(.*?)^## Optional steps$/ms;
 my @required = $required_part =~ /^```sh\n(.*?)^```$/msg;
-my $STORED = qr/^No problems found\.\n.*"messageId".*Hello, world/ms;
+my ($doctor, $message) = splice @required, -2;
+
+# The commands in $redis replace the step "Configure Redis".
+
+sub configure {
+    my ($machine, $redis) = @_;
+
+    my @steps = map { /^queues-setup/ ? $redis // $_ : $_ } @required;
+
+    $machine->sh(join '', @steps[0 .. $#steps - 1]);
+
+    return $machine->with_reload($steps[-1]);
+}
+
+sub stores_message {
+    my ($machine) = @_;
+
+    $machine->has_no_problems;
+
+    return like($machine->sh($message), qr/"messageId".*Hello, world/s, 'a message is stored and received');
+}
 
 # Every request that fails is in the access log.
 
@@ -26,7 +46,8 @@ subtest 'the required steps' => sub {
     my $machine = NgxQueues::ContainerDeployment->new;
     my $cache = $machine->main_redis;
 
-    like($machine->sh(join '', @required), $STORED, 'they store and receive a message');
+    configure($machine);
+    stores_message($machine);
     is(failed_requests($machine), '', 'no request fails');
     is($machine->main_redis, $cache, 'the cache is unchanged');
 };
@@ -34,7 +55,8 @@ subtest 'the required steps' => sub {
 subtest 'each optional step alone' => sub {
     my $machine = NgxQueues::ContainerDeployment->new;
 
-    $machine->sh(join('', @required) . 'cp -a /etc/nginx required');
+    configure($machine);
+    $machine->sh('cp -a /etc/nginx required');
 
     my $paste = sub {
         $machine->sh('rm -r /etc/nginx; cp -a required /etc/nginx');
@@ -77,15 +99,14 @@ subtest "the module is pointed at the cache" => sub {
     $machine->sh('redis-cli mset session:1 a session:2 b session:3 c');
 
     my $before = $machine->sh($settings);
-    my $send = $required[-1] =~ s/^queuectl receive.*\n//mr;
 
-    $machine->with_reload(join '', map { /^queues-setup/ ? "echo 'queues_redis 127.0.0.1:6379;' >/etc/nginx/conf.d/own.conf\n" : $_ }
-                                   @required[0 .. $#required - 2]);
-    like($machine->sh($send), qr/remove `queues_redis` from nginx\.conf, run `queues-setup`, and reload nginx/,
-         'the error names one fix');
+    configure($machine, "echo 'queues_redis 127.0.0.1:6379;' >/etc/nginx/conf.d/own.conf\n");
+    $machine->eventually($doctor, qr/\A[^\n]*shared_database.*?Fix: [^\n]*queues-setup/s, 'doctor starts with one fix');
+    like($machine->sh($message =~ s/^queuectl receive.*\n//mr), qr/remove `queues_redis` from nginx\.conf, run `queues-setup`, and reload nginx/,
+         'so does the error');
 
     $machine->with_reload("rm /etc/nginx/conf.d/own.conf; queues-setup; systemctl reload nginx\n");
-    like($machine->sh(join '', @required[-2, -1]), $STORED, 'which is enough');
+    stores_message($machine);
     is(scalar(() = failed_requests($machine) =~ /" 503 /g), 1, 'there was one refusal');
     is($machine->sh($settings), $before, "the cache's settings are unchanged");
 };
@@ -105,8 +126,9 @@ END
     my $before = $machine->sh($state);
 
     $machine->bring;
-    like($machine->sh(join '', @required), $STORED, 'the required steps work');
-    is($machine->sh($state), $before, 'and change no message, queue or file');
+    configure($machine);
+    stores_message($machine);
+    is($machine->sh($state), $before, 'the steps change no message, queue or file');
 
     $machine->send_test_webhooks('messageId');
     $machine->delivered(2);

@@ -28,7 +28,8 @@ sub start {
     my ($declarations) = @_;
 
     my $server = NgxQueues::Server->new(redis => { clock => 1 }, http =>
-        $declarations . block($PAGE, qr/queues_sqs_api/) =~ s/9324/$port/r =~ s{/etc/nginx}{$dir}r);
+        "$declarations queues_sqs_credentials $dir/queues.sqs; server { listen 127.0.0.1:$port; "
+        . block($PAGE, qr/queues_sqs_api/) . '}');
 
     wait_for { $server->client->get($QUEUE)->{status} == 200 } 30;
 
