@@ -1,4 +1,4 @@
--- The check shared_database: whether another program uses the queues' database.
+-- Whether another program uses the queues' database, or any of this Redis.
 -- It reads the keys of all projects, so it is not for a cluster.
 
 local Database = ...
@@ -8,9 +8,7 @@ local find, match = string.find, string.match
 local SAMPLE = '200'            -- keys
 local MIN_FOREIGN = 3           -- a provider may keep a key or two of its own
 local MAX_VISITS = 200          -- projects, queues, topics and logs
-
--- Applications tend to use the first databases, which may be empty right now.
-local CANDIDATES = { 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 4, 3, 2, 1, 0 }
+local DATABASES = 16            -- Redis's default
 
 -- A key of a queue's generation, which only a message creates: queue/key.lua
 local MESSAGE_KEY = '^ngxq:{[^}]*}:[mzu]:%w+:%d+$'
@@ -74,33 +72,14 @@ local function was_used()
 end
 
 
--- SELECT in a function does not affect its caller.
-local function find_empty()
-    for _, number in ipairs(CANDIDATES) do
-        local _, is_allowed = pcall(redis.acl_check_cmd, 'SELECT', number)
-
-        if is_allowed == true and try('SELECT', number).ok then
-            local page = call('SCAN', '0')
-
-            if page[1] == '0' and #page[2] == 0 then
-                return number
-            end
-        end
-    end
-
-    return -1
-end
-
-
--- Returns 'hidden', 'own' or 'shared'.  If it is shared, and no message was ever
--- sent to it, returns 'occupied' and the number of an empty database, or -1.
--- Cost: a SCAN, and in a shared database without loss marks, up to 500 reads.
-function Database.inspect()
+-- Returns the number of other programs' keys in a sample of the selected
+-- database, and whether it has a message's key.  Nothing if SCAN fails.
+local function sample()
     local page = try('SCAN', '0', 'COUNT', SAMPLE)
     local foreign, has_messages = 0, false
 
     if page.err then
-        return 'hidden'
+        return
     end
 
     for _, key in ipairs(page[2]) do
@@ -108,16 +87,62 @@ function Database.inspect()
         has_messages = has_messages or find(key, MESSAGE_KEY)
     end
 
+    return foreign, has_messages
+end
+
+
+-- Damaged keys raise an error, and may hold messages.
+local function may_be_used()
+    local is_readable, is_used = pcall(was_used)
+
+    return is_used or not is_readable
+end
+
+
+-- Returns 'hidden', 'own' or 'shared', or 'occupied' if it is shared and no
+-- message was ever sent to it.
+-- Cost: a SCAN, and in a shared database without loss marks, up to 500 reads.
+function Database.inspect()
+    local foreign, has_messages = sample()
+
+    if not foreign then
+        return 'hidden'
+    end
+
     if foreign < MIN_FOREIGN then
         return 'own'
     end
 
-    -- Damaged keys raise an error, and may hold messages.
-    local is_readable, is_used = pcall(was_used)
+    return (has_messages or may_be_used()) and 'shared' or 'occupied'
+end
 
-    if has_messages or is_used or not is_readable then
-        return 'shared'
+
+-- SELECT in a function does not affect its caller.
+local function try_select(number)
+    local _, is_allowed = pcall(redis.acl_check_cmd, 'SELECT', number)
+
+    return is_allowed == true and try('SELECT', number).ok
+end
+
+
+-- Returns 1 if another program has keys in this Redis, and no message was ever
+-- sent to it.  Cost: that of inspect() for each database; nginx calls it only
+-- while sends are stopped.
+function Database.check_foreign()
+    local is_shared = false
+
+    -- The caller's database comes first, because SELECT may be denied.
+    for number = -1, DATABASES - 1 do
+        if number < 0 or try_select(number) then
+            local foreign, has_messages = sample()
+
+            if not foreign or has_messages or may_be_used() then
+                return 0
+            end
+
+            is_shared = is_shared or foreign >= MIN_FOREIGN
+        end
     end
 
-    return 'occupied', find_empty()
+    return is_shared and 1 or 0
 end

@@ -52,7 +52,7 @@ __DATA__
 --- must_die
 --- error_log
 [emerg]
-"queues_api" needs Redis: add "queues_redis unix:PATH;" or "queues_redis HOST:PORT;"
+"queues_api" needs Redis: add "queues_redis unix:PATH;" or "queues_redis HOST:PORT;" to "http"; on a single server, "queues-setup"
 
 
 

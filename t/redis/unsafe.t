@@ -7,14 +7,14 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Findings qw/documented_acl findings/;
+use NgxQueues::Findings qw/documented_acl findings problems/;
 use NgxQueues::Process qw/spurt temp_dir/;
 use NgxQueues::RedisSentinel;
 use NgxQueues::RedisServer;
 use NgxQueues::Restarts 'skips_denied_writes';
 use NgxQueues::Sqs;
 use NgxQueues::Unsafe qw/stock_redis safe_redis site login refusal failing health apply_commands
-                         apply_directives bodies crash fill_cache $JOBS/;
+                         apply_directives bodies crash fill_cache mark_used $JOBS/;
 use NgxQueues::Wait;
 
 my $CHECKS_DEFAULT = skips_denied_writes(stock_redis());
@@ -39,7 +39,7 @@ subtest 'no_aof: a crash' => sub {
     is(stopped($site), 'no_aof', 'and the metrics');
 
     my ($finding) = findings($site, 'no_aof');
-    my ($fix) = $finding->{fix} =~ /^(.*); beside a cache, .*accept appendfsync;/;
+    my ($fix) = $finding->{fix} =~ /^(.*); for a cache, see \S+#beside-a-cache;/;
 
     is($finding->{level}, 'error', 'doctor reports an error');
     like($text =~ tr/`/"/r, qr/\Q$finding->{message}. \E(?i)\Q$fix./, 'in the same sentences');
@@ -70,6 +70,19 @@ subtest 'no_aof: a promoted replica' => sub {
 
     $replica->command(qw/CONFIG SET appendonly yes/);
     ok(wait_for(sub { refusal($site) eq '' }, 60), 'until the new primary is fixed');
+    $site->finish;
+};
+
+subtest "another program's Redis, with Sentinel" => sub {
+    my $redis = NgxQueues::RedisSentinel->new(replicas => 1);
+
+    fill_cache($redis->primary, 3);
+
+    my $site = site($redis, accept => 'few_replicas replica_lag');
+
+    ok(wait_for(sub { refusal($site) =~ /another program.* on every node/ }), 'the error does not name queues-setup');
+    is(problems($site), 'no_aof', 'doctor has no fix for the replica');
+    unlike($site->error_log, qr/CONFIG SET/, 'nor has the log');
     $site->finish;
 };
 
@@ -148,11 +161,8 @@ subtest 'eviction: a cache fills Redis' => sub {
 
 subtest 'shared_database: FLUSHDB' => sub {
     my $redis = safe_redis();
-    my $other = $redis->client;
 
     fill_cache($redis, 3);
-    $other->call(SELECT => 5);
-    $other->call(SET => 'session', 'x');
 
     my $site = site($redis, http => 'queues_queue o/p/fifo fifo; queues_schedule tick o/p/jobs every=1d;');
 
@@ -162,21 +172,7 @@ subtest 'shared_database: FLUSHDB' => sub {
     $site->client->post("$JOBS/messages/receive", {});
     findings($site);
 
-    my $text = refusal($site);
-
-    is(failing($text), 'shared_database', 'resources without messages do not count as use');
-    like($text, qr/`queues_redis_database 6;`/, 'the error names an empty database');
-    apply_directives($site, $text, qr/database \d/);
-    is(refusal($site, 'kept'), '', 'the fix applies');
-
-    $redis->command('FLUSHDB');
-    is(bodies($site), 'kept', 'the message survives');
-    $site->finish;
-
-    $redis = safe_redis(qw/--databases 1/);
-    fill_cache($redis, 3);
-    $site = site($redis);
-    like(refusal($site), qr/Give the queues their own Redis/, 'a Redis with one database');
+    like(refusal($site), qr/another program.*\(shared_database\)/, 'resources without messages do not count as use');
     $site->finish;
 };
 
@@ -260,19 +256,32 @@ subtest 'a send does not pass by uploading the library' => sub {
     $site->finish;
 };
 
-subtest 'all checks at once' => sub {
+# A message in another database keeps the fixes for this Redis.
+
+subtest "all checks at once, $_" => \&all_checks, $_ for qw/unused used/;
+
+sub all_checks {
+    my ($state) = @_;
+
     my $redis = stock_redis(@EVICTS);
     my $replica = NgxQueues::RedisServer->new(port => 1, replica_of => $redis);
 
     fill_cache($redis, 10);
+    mark_used($redis) if $state eq 'used';
 
     my $site = site($redis, http => login($redis, 'queues', '~* &* +@all -wait -acl'));
     my $client = $site->client;
     my $text = refusal($site);
+    my @checks = (qw/no_aof eviction/, $CHECKS_DEFAULT ? 'default_user' : (), 'shared_database');
 
-    is(failing($text), 'no_aof eviction ' . ($CHECKS_DEFAULT ? 'default_user ' : '') . 'shared_database missing_commands',
-       'one error names them all');
-    like($text, qr/ to nginx\.conf and reload nginx\.\z/, 'it is complete');
+    if ($state eq 'used') {
+        is(failing($text), "@checks missing_commands", 'one error names them all');
+        like($text, qr/ to nginx\.conf and reload nginx\.\z/, 'it is complete');
+
+    } else {
+        like($text, qr/\(${\ join ', ', @checks}\).*`queues-setup`.*redis\.md\.\z/, 'one error names them, with one fix');
+    }
+
     like($site->error_log, qr/\Q$text/, 'in the log too');
     note($text);
 
@@ -301,9 +310,12 @@ subtest 'all checks at once' => sub {
     like($site->error_log, qr{\Q$text\E.*POST /inbox}, 'but the log has the cause');
     is(bodies($site), '', 'nothing is stored');
 
-    apply_directives($site, $text);
-    is(refusal($site), '', 'one line lifts them all');
-    $site->finish;
-};
+    if ($state eq 'used') {
+        apply_directives($site, $text);
+        is(refusal($site), '', 'one line lifts them all');
+    }
+
+    return $site->finish;
+}
 
 done_testing;

@@ -12,7 +12,7 @@ use NgxQueues::Outbox;
 use NgxQueues::Process qw/spawn reap slurp stop temp_dir/;
 use NgxQueues::RedisServer;
 use NgxQueues::Sqs;
-use NgxQueues::Unsafe qw/stock_redis site login refusal apply_commands apply_directives fill_cache $JOBS/;
+use NgxQueues::Unsafe qw/stock_redis site login refusal apply_commands apply_directives fill_cache mark_used $JOBS/;
 use NgxQueues::Wait;
 
 my $top = $NgxQueues::Process::top;
@@ -95,6 +95,7 @@ subtest 'the longest error over gRPC' => sub {
     my $replica = NgxQueues::RedisServer->new(port => 1, replica_of => $redis);
 
     fill_cache($redis, 10);
+    mark_used($redis);
 
     my $site = site($redis, http2 => 1, http => login($redis, 'queues', '~* &* +@all -wait -acl'));
 

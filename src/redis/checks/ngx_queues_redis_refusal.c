@@ -8,24 +8,9 @@
 
 
 /* the table's placeholder for the name of nginx's Redis user */
-#define NGX_QUEUES_REDIS_USER  "SETUSER USER"
+#define NGX_QUEUES_REDIS_USER    "SETUSER USER"
 
-
-/* only doctor and the log have these, to keep the error short */
-
-static const char  *ngx_queues_redis_beside_cache[NGX_QUEUES_NCHECKS] = {
-
-    [NGX_QUEUES_CHECK_NO_AOF] =
-        ("set only \"appendonly yes\" in that way, and add "
-         "\"queues_redis_accept appendfsync;\""),
-
-    [NGX_QUEUES_CHECK_APPENDFSYNC] =
-        "keep the setting, because the cache would wait for the disk",
-
-    [NGX_QUEUES_CHECK_EVICTION] =
-        ("set \"volatile-lru\" instead, and give each project a "
-         "\"queues_project_limit\"")
-};
+#define NGX_QUEUES_REDIS_RECIPE  "docs/operate/redis.md#beside-a-cache"
 
 
 /* Writes a fix with the real user, quoted for both redis-cli and a shell. */
@@ -82,14 +67,8 @@ ngx_queues_redis_refusal_remedy(u_char *p, u_char *last,
     } else if (check == NGX_QUEUES_CHECK_SHARED_DATABASE
                && inspect->safety.occupied)
     {
-        if (inspect->safety.empty_database >= 0) {
-            return ngx_slprintf(p, last, "set \"queues_redis_database %i;\" in "
-                                "nginx.conf, reload nginx, and create your "
-                                "queues again", inspect->safety.empty_database);
-        }
-
-        fix = "give the queues their own Redis, because nginx finds no empty "
-              "database in this one";
+        fix = "set \"queues_redis_database\" to the database that has your "
+              "queues, or to an empty one, and reload nginx";
     }
 
     return ngx_queues_redis_refusal_fill(p, last, fix);
@@ -118,9 +97,9 @@ ngx_queues_redis_refusal_fix(u_char *buf, size_t size,
 
     p = ngx_queues_redis_refusal_remedy(buf, last, inspect, check);
 
-    if (ngx_queues_redis_beside_cache[check]) {
-        p = ngx_slprintf(p, last, "; beside a cache, %s",
-                         ngx_queues_redis_beside_cache[check]);
+    if (ngx_queues_check_bit(check) & NGX_QUEUES_CHECKS_OF_SETTINGS) {
+        p = ngx_slprintf(p, last, "; for a cache, see %s",
+                         NGX_QUEUES_REDIS_RECIPE);
     }
 
     if (ngx_queues_redis_safety_stopping(inspect) & ngx_queues_check_bit(check))
@@ -156,25 +135,20 @@ ngx_queues_redis_refusal_check(u_char *p, u_char *last,
 }
 
 
-void
-ngx_queues_redis_refusal_write(ngx_queues_redis_inspect_t *inspect,
-    uint64_t checks, ngx_uint_t lacks_wait, ngx_uint_t lacks_bus)
+static u_char *
+ngx_queues_redis_refusal_checks(u_char *p, u_char *last,
+    ngx_queues_redis_inspect_t *inspect, uint64_t checks, ngx_uint_t lacks_wait,
+    ngx_uint_t lacks_bus)
 {
-    u_char *start = inspect->refusal.data;
-    u_char *last = start + ngx_queues_redis_refusal_size();
+    ngx_uint_t  check, lacks_commands;
 
-    u_char      *p, *c;
-    ngx_uint_t   check, is_harmful, lacks_commands;
-
-    p = ngx_slprintf(start, last,
+    p = ngx_slprintf(p, last,
                      "Redis could lose this message, so it was not stored.");
-    is_harmful = 0;
     lacks_commands = lacks_wait || lacks_bus;
 
     for (check = 0; check < NGX_QUEUES_NCHECKS; check++) {
         if (checks & ngx_queues_check_bit(check)) {
             p = ngx_queues_redis_refusal_check(p, last, inspect, check);
-            is_harmful |= (ngx_queues_redis_beside_cache[check] != NULL);
         }
     }
 
@@ -201,9 +175,9 @@ ngx_queues_redis_refusal_write(ngx_queues_redis_inspect_t *inspect,
                   "service too.");
     }
 
-    if (is_harmful) {
-        p = ngx_slprintf(p, last, " If this Redis also holds a cache, see "
-                         "\"queuectl doctor\".");
+    if (checks & NGX_QUEUES_CHECKS_OF_SETTINGS) {
+        p = ngx_slprintf(p, last, " For a cache, see %s.",
+                         NGX_QUEUES_REDIS_RECIPE);
     }
 
     p = ngx_slprintf(p, last, " Or, if its data may be lost, as in a trial, "
@@ -215,9 +189,26 @@ ngx_queues_redis_refusal_write(ngx_queues_redis_inspect_t *inspect,
         }
     }
 
-    p = ngx_slprintf(p, last, "%s%s;\" to nginx.conf and reload nginx.",
-                     checks && lacks_commands ? "; " : "",
-                     lacks_commands ? "queues_redis_replicas off" : "");
+    return ngx_slprintf(p, last, "%s%s;\" to nginx.conf and reload nginx.",
+                        checks && lacks_commands ? "; " : "",
+                        lacks_commands ? "queues_redis_replicas off" : "");
+}
+
+
+void
+ngx_queues_redis_refusal_write(ngx_queues_redis_shard_t *shard, uint64_t checks,
+    ngx_uint_t lacks_wait, ngx_uint_t lacks_bus)
+{
+    ngx_queues_redis_inspect_t *inspect = shard->inspect;
+    u_char *start = inspect->refusal.data;
+    u_char *last = start + ngx_queues_redis_refusal_size();
+
+    u_char  *p, *c;
+
+    p = inspect->safety.foreign
+        ? ngx_queues_redis_foreign_refusal(start, last, shard)
+        : ngx_queues_redis_refusal_checks(start, last, inspect, checks,
+                                          lacks_wait, lacks_bus);
 
     /* JSON would escape double quotes */
 

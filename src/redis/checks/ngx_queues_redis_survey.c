@@ -20,6 +20,10 @@
 /* one more result can be about the list of replicas */
 #define NGX_QUEUES_REDIS_SURVEY_RESULTS   (NGX_QUEUES_REDIS_MAX_REPLICAS + 1)
 
+/* the replicas of a foreign Redis are to keep their settings too */
+#define ngx_queues_redis_survey_applies(shard)                                \
+    (ngx_queues_redis_survey_enabled() && !(shard)->inspect->safety.foreign)
+
 
 struct ngx_queues_redis_survey_s {
     ngx_queues_redis_shard_t    *shard;
@@ -116,7 +120,7 @@ ngx_uint_t
 ngx_queues_redis_survey_awaited(ngx_queues_redis_shard_t *shard,
     ngx_uint_t ticket)
 {
-    return ngx_queues_redis_survey_enabled()
+    return ngx_queues_redis_survey_applies(shard)
            && shard->inspect->survey->responded < ticket;
 }
 
@@ -144,7 +148,8 @@ ngx_queues_redis_survey_if_due(ngx_queues_redis_shard_t *shard)
 {
     ngx_queues_redis_survey_t *survey = shard->inspect->survey;
 
-    if (ngx_worker == 0 && !ngx_exiting && ngx_queues_redis_survey_enabled()
+    if (ngx_worker == 0 && !ngx_exiting
+        && ngx_queues_redis_survey_applies(shard)
         && (ngx_current_msec - survey->started >= survey->pause
             || ngx_queues_redis_survey_checksum(shard) != survey->replicas))
     {

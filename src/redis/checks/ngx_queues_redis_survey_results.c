@@ -177,11 +177,12 @@ ngx_queues_redis_survey_log(ngx_queues_redis_shard_t *shard,
     ngx_queues_stat_surveyed_t *result, ngx_queues_stat_surveyed_t *previous,
     ngx_uint_t nprevious)
 {
-    u_char      buf[NGX_QUEUES_REDIS_SURVEY_TEXT];
-    u_char      fix[NGX_QUEUES_REDIS_SURVEY_TEXT];
-    uint64_t    unreported;
-    ngx_str_t   message;
-    ngx_uint_t  i;
+    u_char              buf[NGX_QUEUES_REDIS_SURVEY_TEXT];
+    u_char              fix[NGX_QUEUES_REDIS_SURVEY_TEXT];
+    uint64_t            unreported;
+    ngx_str_t           message;
+    ngx_uint_t          i;
+    ngx_queues_check_t  finding;
 
     unreported = result->failed;
 
@@ -195,9 +196,10 @@ ngx_queues_redis_survey_log(ngx_queues_redis_shard_t *shard,
         message = ngx_queues_redis_survey_message(buf,
                                        NGX_QUEUES_CHECK_UNSAFE_REPLICA, result);
 
-        ngx_queues_redis_finding_log(shard, NGX_QUEUES_CHECK_UNSAFE_REPLICA,
-                               &message,
-                               ngx_queues_redis_survey_fix(fix, shard, result));
+        finding = ngx_queues_checks[NGX_QUEUES_CHECK_UNSAFE_REPLICA];
+        finding.fix = ngx_queues_redis_survey_fix(fix, shard, result);
+
+        ngx_queues_redis_finding_log(shard, &finding, &message);
     }
 }
 

@@ -74,7 +74,7 @@ subtest 'library' => sub {
         push_settle => 'allow-oom', push_done => 'allow-oom', push_report => 'allow-oom',
         push_decline => 'allow-oom', push_offer => 'allow-oom',
         check_commands => 'no-writes', check_writes => 'allow-oom',
-        check_settings => 'no-writes', check_shard => 'no-writes',
+        check_settings => 'no-writes', check_shard => 'no-writes', check_foreign => 'no-writes',
         check_projects => 'no-writes', mark_renew => 'allow-oom',
         sqs_get => 'no-writes',
         (map { ("sqs_$_" => '') } qw(create tag permission)),

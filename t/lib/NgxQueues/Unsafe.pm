@@ -23,7 +23,7 @@ use NgxQueues::Sqs;
 use NgxQueues::Wait;
 
 our @EXPORT_OK = qw/stock_redis safe_redis site await_queue login refusal failing
-                    apply_commands apply_directives bodies crash fill_cache health $JOBS/;
+                    apply_commands apply_directives bodies crash fill_cache mark_used health $JOBS/;
 
 our $JOBS = '/v1/organizations/o/projects/p/queues/jobs';
 
@@ -158,6 +158,18 @@ sub fill_cache {
     my ($redis, $count) = @_;
 
     return $redis->command('MSET', map { ("cache:$_", 'x') } 1 .. $count);
+}
+
+# Leaves what a send leaves, in database 1.
+
+sub mark_used {
+    my ($redis) = @_;
+
+    my $client = $redis->client;
+
+    $client->call(SELECT => 1);
+
+    return $client->call(ZADD => 'ngxq:node:{0}:ex', 0, 'mark');
 }
 
 1;
