@@ -14,7 +14,7 @@ use NgxQueues::Process 'spurt';
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
 
-my $example = block('docs/operate/memory.md', qr{acme/shop memory=});
+my $example = block('docs/operate/redis.md', qr{acme/shop memory=}) =~ s/^queues_redis .*//mr;
 my $database = $example =~ /queues_redis_database (\d+)/ ? $1 : 0;
 my $redis = NgxQueues::RedisServer->new(
     config => [qw/--maxmemory 1gb --maxmemory-policy volatile-lru/]);
