@@ -55,8 +55,13 @@ subtest 'Sentinel' => sub {
     my $server = connecting_node($redis);
 
     is(problems($server), '', 'the first request');
-    is(unknown($server), 'sentinel_quorum',
-       'what the module cannot see');
+    ok(wait_for(sub { unknown($server) eq '' }), 'no check stays unknown');
+
+    my $partial = NgxQueues::Server->new(@node, redis => 0, http => $redis->directives =~ s/queues_redis \K\S+ //r);
+
+    wait_for { findings($partial, 'unlisted_sentinels') };
+    is(unknown($partial), 'sentinel_quorum', 'unless a sentinel is not listed');
+    $partial->finish;
 
     reload($server, 'queues_redis_replicas 1 500ms;');
     becomes($server, 'partial_wait', 'one of two replicas');

@@ -66,6 +66,16 @@ ngx_queues_redis_risks_sentinels(ngx_queues_redis_shard_t *shard)
 }
 
 
+ngx_uint_t
+ngx_queues_redis_risks_knows_quorum(void)
+{
+    ngx_queues_redis_shard_t *shard = ngx_queues_redis_next_owner(NULL);
+
+    return shard && shard->fence->verdict.quorum
+           && shard->fence->verdict.total == shard->fence->verdict.listed;
+}
+
+
 void
 ngx_queues_redis_risks_failover(ngx_queues_redis_shard_t *shard)
 {
