@@ -19,7 +19,13 @@ local run_id                -- or false; a restart loads the library again
 local function own_run_id()
     if run_id == nil then
         local is_known, is_allowed = pcall(redis.acl_check_cmd, 'INFO')
-        local info = is_known and is_allowed and try('INFO', 'server')
+
+        -- Not cached, because an ACL can change, and differs between users.
+        if is_known and not is_allowed then
+            return false
+        end
+
+        local info = is_known and try('INFO', 'server')
 
         run_id = type(info) == 'string' and not string.find(info, '_mode:cluster')
                  and string.match(info, '\nrun_id:(%w+)') or false

@@ -70,6 +70,13 @@ for my $case ([ 'set_repl is missing', 'redis.set_repl', 'redis.missing' ],
     cmp_ok(syncs_per_request(), '>=', 1, "$title: they are synced");
 }
 
+$redis->command(qw/ACL SETUSER default -info/);
+$redis->command(qw/FUNCTION LOAD REPLACE/, $library);
+cmp_ok(syncs_per_request(), '>=', 1, 'INFO is denied: they are synced');
+
+$redis->command(qw/ACL SETUSER default +info/);
+cmp_ok(syncs_per_request(), '<', 1, 'until it is allowed');
+
 $site->finish;
 is_deeply([ $redis->check ], [], 'the keys are consistent');
 
