@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 
-# The install commands choose this version's package files if older ones are still in the directory.
+# The install commands choose this version's package files if older ones, or those
+# for another Debian, are in the directory.
 # As text, 0.10.0 sorts before 0.9.0. Of several versions, apt-get silently takes the last
 # argument, and pip fails.
 
@@ -18,16 +19,18 @@ my $current = current_version();
 my $count = 0;
 
 for my $version ('0.9.0', $current) {
-    spurt("$dir/$_", '') for "libnginx-mod-http-queues_${version}_amd64.deb",
-        "queuectl_${version}_amd64.deb", "ngx_queues-$version-py3-none-any.whl", "ngx-queues-$version.tgz";
+    spurt("$dir/$_", '') for "ngx_queues-$version-py3-none-any.whl", "ngx-queues-$version.tgz",
+        glob "{libnginx-mod-http-queues,queuectl}_$version+deb{12,13}_amd64.deb";
 }
+
+spurt("$dir/debian_version", "13.1\n");
 
 for my $page (pages()) {
     for my $line (map { split /\n/, $_->{text} } blocks($page)) {
         my ($arguments) = $line =~ /(?:apt-get|pip|npm) (?:install|full-upgrade) (.*\*\.(?:deb|whl|tgz)\b.*)/ or next;
-        my $packages = () = $arguments =~ /\*\.(?:deb|whl|tgz)\b/g;
 
-        is_deeply([qx{cd $dir && echo $arguments} =~ /(\d+\.\d+\.\d+)/g], [($current) x $packages], "$page: $line");
+        spurt("$dir/command", "cd $dir && ls " . join ' ', $arguments =~ s{/etc/}{}r =~ /((?:\$\(.*?\)|\S)+\*\.\w+)/g);
+        like(qx{bash $dir/command 2>&1}, qr/\A(?:\S+[_-]\Q$current\E(?:\+deb13_amd64\.deb|\S+\.whl|\.tgz)\n)+\z/, "$page: $line");
         $count++;
     }
 }

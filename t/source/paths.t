@@ -45,7 +45,7 @@ my $original = checkout('queues');
 my $copy = checkout('queues copy');
 
 like(make($copy, $_), qr/source directory "\Q$copy\E" contains a space/,
-     "make $_ in a path with a space") for qw/all clean install run test deb/;
+     "make $_ in a path with a space") for qw/all clean install run test deb dist/;
 
 for my $char (split //, q{'"`$\\;&|<>()*?[]{}:%=#}) {
     like(make(checkout("queues${char}x"), 'clean'), qr/contains \Q$char\E, /,

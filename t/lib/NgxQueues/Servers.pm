@@ -15,8 +15,7 @@ package NgxQueues::Servers;
 #
 #     SERVERS_RELEASE     the release of Debian, such as trixie (default: this machine's)
 #     SERVERS_ARCHIVE     the root archive (default: build/servers/RELEASE.tar)
-#     SERVERS_PACKAGES    the folder of our packages (default: build/deb, or for another
-#                         release than this machine's, build/servers/RELEASE-deb)
+#     SERVERS_PACKAGES    the folder of our packages (default: build/packages/RELEASE)
 #     SERVERS_SOURCE=1    the working tree's src/systemd replaces that of the packages
 
 use strict;
@@ -60,10 +59,7 @@ sub import {
 sub host_release { return slurp('/etc/os-release') =~ /^VERSION_CODENAME=(\w+)/m ? $1 : '' }
 sub release { return $ENV{SERVERS_RELEASE} || host_release() }
 sub archive { return $ENV{SERVERS_ARCHIVE} || "$top/build/servers/" . release() . '.tar' }
-
-sub packages {
-    return $ENV{SERVERS_PACKAGES} || (release() eq host_release() ? "$top/build/deb" : archive() =~ s/\.tar\z/-deb/r);
-}
+sub packages { return $ENV{SERVERS_PACKAGES} || "$top/build/packages/" . release() }
 
 sub mount_base {
     my ($archive, $packages) = (archive(), packages());
