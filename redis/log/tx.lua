@@ -12,7 +12,8 @@ local concat, max, min = table.concat, math.max, math.min
 
 
 -- The cursors that a lease holds, group by group: calls fn(t, g, ls, texts)
--- with the numbers of their lanes and what they are.
+-- with the numbers of their lanes and what they are.  Without fn, it only adds
+-- their logs to the call.
 local function held(c, lease, fn)
     local text = call('GET', Log.lease(c.root, lease))
     local list, by = {}, {}
@@ -30,7 +31,7 @@ local function held(c, lease, fn)
         one.ls[#one.ls + 1] = l
     end
 
-    for i = 1, #list do
+    for i = 1, fn and #list or 0 do
         local one = list[i]
         local t = Log.by_id(c, one.q)
 
@@ -59,6 +60,35 @@ local function live(c, lease)
     end)
 
     return text and all
+end
+
+
+-- log_owners: the names of the logs that have these leases or ids, each once.
+-- Unknown leases and ids are skipped.
+-- Cost: O(ids + lanes of the leases).
+function Tx.log_owners(root, args)
+    local c, n, seen, names = Log.call(root), tonumber(args[1]), {}, {}
+
+    if not (n and n >= 0 and args[n + 1]) then
+        return Report.wrong('log_owners')
+    end
+
+    for i = 2, #args do
+        local id = args[i]
+
+        if i > n + 1 then
+            Log.by_id(c, id)
+        elseif not seen[id] then
+            seen[id] = true
+            held(c, id)
+        end
+    end
+
+    for i, log in ipairs(c.list) do
+        names[i] = log.p.name
+    end
+
+    return names
 end
 
 

@@ -268,6 +268,13 @@ ngx_int_t ngx_queues_api_queen_of(ngx_queues_api_t *api, ngx_str_t *queue);
 ngx_int_t ngx_queues_api_queen_read_queue(ngx_queues_api_input_t *in,
     void *member);
 
+/*
+ * Calls next, possibly later, if the route's permission covers the logs of the
+ * acks and leases in tx; or sends an error response.
+ */
+void ngx_queues_api_queen_authorize_ids(ngx_queues_api_t *api,
+    ngx_queues_store_log_tx_t *tx, ngx_queues_api_start_pt next);
+
 /* Reads "limit", "offset" and "after"; the limit argument is the default. */
 ngx_int_t ngx_queues_api_queen_page(ngx_queues_api_t *api, uint64_t limit,
     uint64_t max, ngx_queues_log_filter_t *filter);

@@ -162,9 +162,9 @@ ngx_queues_api_queen_ack_step(ngx_queues_api_t *api)
 static void
 ngx_queues_api_queen_ack_start(ngx_queues_api_t *api)
 {
-    ngx_queues_api_queen_acks_t  *ctx;
+    ngx_queues_api_queen_acks_t *ctx = api->data;
 
-    ctx = api->data;
+    ngx_queues_store_log_tx_t  ids = { .acks = ctx->acks, .nacks = ctx->nacks };
 
     if (ctx->nacks == 0) {
         ngx_queues_api_queen_ack_respond(api);
@@ -175,7 +175,8 @@ ngx_queues_api_queen_ack_start(ngx_queues_api_t *api)
         == NGX_OK)
     {
         ctx->sent = ctx->acks;
-        ngx_queues_api_queen_ack_step(api);
+        ngx_queues_api_queen_authorize_ids(api, &ids,
+                                           ngx_queues_api_queen_ack_step);
     }
 }
 

@@ -58,11 +58,20 @@ ngx_queues_api_queen_extend_respond(ngx_queues_api_t *api,
 }
 
 
+static void
+ngx_queues_api_queen_extend_start(ngx_queues_api_t *api)
+{
+    ngx_queues_api_invoke(api, ngx_queues_store_log_extend, api->data,
+                          ngx_queues_api_queen_extend_respond);
+}
+
+
 void
 ngx_queues_api_queen_extend(ngx_queues_api_t *api)
 {
     const char                  *error;
     ngx_queues_api_input_t       body = { .api = api };
+    ngx_queues_store_log_tx_t    ids = { .nleases = 1 };
     ngx_queues_log_extension_t  *args;
 
     static const ngx_queues_api_policy_t  lenient = {
@@ -90,6 +99,8 @@ ngx_queues_api_queen_extend(ngx_queues_api_t *api)
                                    args);
     }
 
-    ngx_queues_api_invoke(api, ngx_queues_store_log_extend, args,
-                          ngx_queues_api_queen_extend_respond);
+    ids.leases = &args->lease;
+
+    ngx_queues_api_queen_authorize_ids(api, &ids,
+                                       ngx_queues_api_queen_extend_start);
 }

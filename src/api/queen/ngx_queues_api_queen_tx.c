@@ -447,6 +447,15 @@ ngx_queues_api_queen_tx_start(ngx_queues_api_t *api)
 }
 
 
+static void
+ngx_queues_api_queen_tx_admit(ngx_queues_api_t *api)
+{
+    ngx_queues_api_queen_tx_t *ctx = api->data;
+
+    ngx_queues_api_queen_admit(api, &ctx->tx, ngx_queues_api_queen_tx_start);
+}
+
+
 void
 ngx_queues_api_queen_tx(ngx_queues_api_t *api)
 {
@@ -486,5 +495,6 @@ ngx_queues_api_queen_tx(ngx_queues_api_t *api)
         return;
     }
 
-    ngx_queues_api_queen_admit(api, &ctx->tx, ngx_queues_api_queen_tx_start);
+    ngx_queues_api_queen_authorize_ids(api, &ctx->tx,
+                                       ngx_queues_api_queen_tx_admit);
 }

@@ -209,5 +209,15 @@ is(ids(log_pop('c', group => 'undo')), ids($got), 'and has it');
     is(f('log_undo', log_pop('least2')->{lease}), 1, 'undo');
 }
 
+# the logs of leases and ids
+
+log_push($_, 'p', 1) for qw/leased named/;
+$lease = log_pop('leased')->{lease};
+
+is_deeply(f('log_owners', 3, $lease, 'none', $lease, 'zzzzzzzzzzzz', (log_q('named')) x 2),
+          [qw/leased named/], 'owners: each once, and none for unknown ids');
+like(f('log_owners', @$_), qr/^QUEUES ARGUMENT /, "owners: not of (@$_)")
+    for [], ['x'], [-1], [2, $lease];
+
 log_sound('all is well');
 done_testing();

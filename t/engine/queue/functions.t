@@ -97,7 +97,7 @@ subtest 'library' => sub {
         (map { ("log_$_" => 'allow-oom') } qw(delete seek forget subscription
             dead purge_dead delete_dead switch traces_named)),
         (map { ("log_$_" => 'no-writes') } qw(get lanes queues labels groups group
-            lagging message messages traces trace_names overview names volume ping fits)),
+            lagging message messages traces trace_names overview names volume ping fits owners)),
     }, 'functions and flags');
 };
 
