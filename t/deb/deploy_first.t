@@ -101,8 +101,8 @@ subtest "the module is pointed at the cache" => sub {
     my $before = $machine->sh($settings);
 
     configure($machine, "echo 'queues_redis 127.0.0.1:6379;' >/etc/nginx/conf.d/own.conf\n");
-    $machine->eventually($doctor, qr/\A[^\n]*shared_database.*?Fix: [^\n]*queues-setup/s, 'doctor starts with one fix');
-    like($machine->sh($message =~ s/^queuectl receive.*\n//mr), qr/remove `queues_redis` from nginx\.conf, run `queues-setup`, and reload nginx/,
+    $machine->eventually($doctor, qr/\Aerror: .*\n.*another program.*\n +Fix: .*queues-setup/, 'doctor starts with one fix');
+    like($machine->sh($message =~ s/^queuectl receive.*\n//mr), qr/remove `queues_redis` from nginx\.conf, run `queues-setup`, reload nginx/,
          'so does the error');
 
     $machine->with_reload("rm /etc/nginx/conf.d/own.conf; queues-setup; systemctl reload nginx\n");

@@ -260,7 +260,7 @@ groups:
           severity: critical
         annotations:
           summary: "The Redis of {{ $labels.instance }} may evict keys"
-          description: "Under an allkeys-* policy, a full Redis deletes whole queues. See docs/operate/memory.md#share-redis-with-a-cache."
+          description: "Under an allkeys-* policy, a full Redis deletes whole queues. See docs/operate/redis.md#beside-a-cache."
 
       - alert: QueuesRedisDiskFailing
         expr: queues_redis_risk{check="disk_error"} == 1

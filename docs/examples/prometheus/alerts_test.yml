@@ -73,7 +73,7 @@ tests:
           - exp_labels: { severity: critical, job: queues, instance: a }
             exp_annotations:
               summary: "The Redis of a may evict keys"
-              description: "Under an allkeys-* policy, a full Redis deletes whole queues. See docs/operate/memory.md#share-redis-with-a-cache."
+              description: "Under an allkeys-* policy, a full Redis deletes whole queues. See docs/operate/redis.md#beside-a-cache."
 
   - name: a declared queue cannot be applied
     interval: 1m

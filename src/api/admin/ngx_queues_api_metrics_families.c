@@ -217,7 +217,7 @@ const ngx_queues_api_family_t
         "queues_redis_commands_retried_total", "",
         "Redis commands retried after a failover."),
 
-    /* See the [policies](docs/operate/memory.md#share-redis-with-a-cache). */
+    /* See the [policies](docs/operate/redis.md#beside-a-cache). */
     ngx_queues_family(REDIS_EVICTION, gauge,
         "queues_redis_eviction_enabled", "",
         "1 if `maxmemory-policy` is not `noeviction`, also if the policy is "
