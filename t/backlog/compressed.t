@@ -44,6 +44,10 @@ END
 
 my $serial = 0;
 
+# Calls are counted per project, and nginx reads the declared queues of o/p every 2 seconds.
+
+my @COUNTED = (project => 'o/counted');
+
 sub queue {
     my (%settings) = @_;
 
@@ -116,7 +120,7 @@ subtest 'sizes around the threshold' => sub {
 };
 
 subtest 'the stored form' => sub {
-    my $queue = queue();
+    my $queue = queue(@COUNTED);
 
     $queue->send('small');
 
@@ -189,7 +193,7 @@ subtest 'a standard queue that deduplicates by content' => sub {
     is(forms($queue), 'plain plain plain', 'and stores plain bodies');
     is_deeply([ sort @{ bodies(consume($queue)) } ], [ @bodies[0, 1, 3] ], 'which are intact');
 
-    $queue = queue(contentBasedDeduplication => \1, deduplicationWindowSeconds => 600);
+    $queue = queue(@COUNTED, contentBasedDeduplication => \1, deduplicationWindowSeconds => 600);
 
     my $calls = $queue->calls;
 
