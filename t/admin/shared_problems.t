@@ -51,6 +51,7 @@ sub configure {
     my (@settings) = @_;
 
     $redis->command(qw/CONFIG SET/, @settings);
+    $redis->await_rewrite;
 
     return findings($server);
 }

@@ -62,6 +62,7 @@ $redis->command(qw/CONFIG SET maxmemory 1gb/);
 like(doctor_with(), qr/\A1 error: no_aof .*^1 problem found\.\n\z/ms, 'after one fix');
 
 $redis->command(qw/CONFIG SET appendonly yes appendfsync always/);
+$redis->await_rewrite;
 $redis->command(qw/ACL SETUSER default -config|get/);
 like(doctor_with(), qr/\A0 unknown: not_checked.*appendfsync.*^No problems found\.\n\z/ms,
      'an unknown setting is printed, but does not fail');

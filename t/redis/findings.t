@@ -108,6 +108,7 @@ subtest 'queues_redis_accept' => sub {
 
 subtest 'the next request sees each change' => sub {
     set(qw/appendonly yes maxmemory 100mb/);
+    $redis->await_rewrite;
     is(problems($server), '', 'safe settings');
 
     my $metrics = NgxQueues::Metrics->new($server->client);
@@ -121,10 +122,6 @@ subtest 'the next request sees each change' => sub {
     my $used = $metrics->value("queues_redis_memory_used_bytes$shard");
 
     cmp_ok($used, '>', 40e6, 'and of used_memory');
-
-    wait_for {
-        $redis->cli(qw/INFO persistence/) =~ /aof_rewrite_in_progress:0/
-    } 30;
 
     set(maxmemory => int($used * 1.1));
     is(problems($server), 'memory_high', 'nearly full');

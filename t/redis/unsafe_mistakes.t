@@ -135,20 +135,13 @@ subtest 'each kind of message counts as use' => sub {
     }
 };
 
-subtest 'the first rewrite, and loading' => sub {
-    my $redis = stock_redis(qw/--enable-debug-command yes --loading-process-events-interval-bytes 1024/);
+subtest 'loading' => sub {
+    my $redis = safe_redis(qw/--enable-debug-command yes --loading-process-events-interval-bytes 1024/);
     my $site = site($redis);
 
-    $redis->command(qw/CONFIG SET rdb-key-save-delay 60000000 appendonly yes appendfsync always/);
-    ok(wait_for(sub { refusal($site, 'kept') eq '' }), 'a send is stored');
-    like($redis->cli(qw/INFO persistence/), qr/aof_rewrite_in_progress:1/, 'during the first rewrite');
-
-    $redis->command(qw/CONFIG SET appendonly no rdb-key-save-delay 0/);
-    $redis->command(qw/CONFIG SET appendonly yes/);
-    wait_for { $redis->cli(qw/INFO persistence/) !~ /aof_rewrite_(?:in_progress|scheduled):1/ };
+    is(refusal($site, 'kept'), '', 'a send is stored');
     $redis->command(SET => "ngxq:filler:$_", join '', map { rand } 1 .. 100) for 1 .. 200;
     $redis->rewrite_aof;
-    wait_for { !findings($site, 'no_aof') };
 
     my $offset = length $site->error_log;
     my $debug = $redis->client;

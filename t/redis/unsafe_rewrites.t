@@ -1,15 +1,58 @@
 #!/usr/bin/perl
 
-# With "no-appendfsync-on-rewrite yes", Redis does not sync during a snapshot or a rewrite of its AOF.
+# A restart ignores the AOF until its first rewrite has ended. With "no-appendfsync-on-rewrite yes",
+# Redis also does not sync during a snapshot or a later rewrite.
 
 use strict;
 use warnings;
 
+use List::Util 'any';
 use Test::More;
 
 use NgxQueues::Findings 'findings';
 use NgxQueues::ManagedProxy;
+use NgxQueues::Process 'children';
 use NgxQueues::Unsafe qw/stock_redis safe_redis site refusal apply_commands bodies crash/;
+use NgxQueues::Wait;
+
+# Redis takes SIGUSR1 for a cancellation, and reports no error.
+
+sub cancel_child { my ($redis) = @_; return kill USR1 => children($redis->pid) }
+
+subtest 'sends during the first rewrite' => sub {
+    my $redis = stock_redis();
+    my $site = site($redis);
+    my $unfinished = qr/not finished its append-only file/;
+    my $is_unfinished = sub { any { $_->{message} =~ $unfinished } findings($site, 'no_aof') };
+
+    like(refusal($site), qr/no append-only file/, 'a send is rejected');
+
+    # A snapshot that never ends postpones the rewrite.
+
+    $redis->command(qw/CONFIG SET rdb-key-save-delay 60000000/);
+    $redis->command('BGSAVE');
+    $redis->command(qw/CONFIG SET appendonly yes appendfsync always/);
+    ok($is_unfinished->(), 'doctor reports a rewrite that is scheduled');
+
+    cancel_child($redis);
+    wait_for { $redis->cli(qw/INFO persistence/) =~ /aof_rewrite_in_progress:1/ };
+    ok($is_unfinished->(), 'and one that runs');
+    like(refusal($site), qr/\[no_aof\] Redis has $unfinished.* Wait until/, 'a send is told to wait');
+
+    $redis->command(qw/CONFIG SET appendonly no rdb-key-save-delay 0/);
+    $redis->command(qw/CONFIG SET appendonly yes/);
+    ok(wait_for(sub { refusal($site, 'first') eq '' }), 'a send is stored after the rewrite');
+
+    $redis->command(qw/CONFIG SET rdb-key-save-delay 60000000/);
+    $redis->command('BGREWRITEAOF');
+    is(scalar findings($site, 'no_aof'), 0, 'a later rewrite fails no check');
+    is(refusal($site, 'second'), '', 'and stops no send');
+
+    cancel_child($redis);
+    crash($site, qw/--appendonly yes --appendfsync always/);
+    is(bodies($site), 'first second', 'a crash keeps both');
+    $site->finish;
+};
 
 subtest 'sends during a snapshot' => sub {
     my $redis = safe_redis(qw/--no-appendfsync-on-rewrite yes/);

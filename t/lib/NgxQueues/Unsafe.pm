@@ -113,6 +113,7 @@ sub apply_commands {
         die "$command: $reply\n" if $reply ne "OK\n";
     }
 
+    $site->redis->await_rewrite;
     Time::HiRes::sleep(0.25);
 
     return;
@@ -145,7 +146,6 @@ sub bodies {
 sub crash {
     my ($site, @options) = @_;
 
-    wait_for { $site->redis->cli(qw/INFO persistence/) !~ /aof_rewrite_(?:in_progress|scheduled):1/ };
     $site->quit;
     $site->redis->kill;
     $site->redis->start(@options);
