@@ -35,6 +35,15 @@ sub unsafe { return join ', ', reported('unsafe_replica') =~ /^replica (.*): a f
 sub gauge { return risks($site)->{unsafe_replica} // 'absent' }
 sub logged { return scalar(() = $site->error_log =~ /\[error\].*"unsafe_replica"/g) }
 
+# A survey skips a replica that has been silent for 3 seconds, as one can be while it loads the library.
+
+sub await_replicas {
+    $redis->synced;
+    wait_for { $primary->command(qw/INFO replication/) !~ /,lag=[1-9]/ } or die "a replica stays silent\n";
+
+    return;
+}
+
 sub reload {
     my ($http) = @_;
 
@@ -70,6 +79,7 @@ sub await_gauge {
 }
 
 subtest 'a safe replica' => sub {
+    await_replicas();
     is(reported('error|warn|replica_persistence|not_checked'), '', 'is no finding');
     is(gauge(), 0, 'and the gauge says so');
     ok(wait_for(sub { $replica->command(qw/CLIENT LIST/) !~ /ngx_queues/ }), 'no connection stays');
@@ -222,7 +232,7 @@ subtest 'a new replica' => sub {
     is(reported('unsafe_replica|replica_persistence'), '', 'also for a user without PING');
 
     $spare->cli(qw/CONFIG SET maxmemory-policy allkeys-lru key-load-delay 0/);
-    $redis->synced;
+    await_replicas();
     ok(await_gauge(1, 4), 'is checked soon after that, without a request');
 
     set(qw/appendonly no/);
