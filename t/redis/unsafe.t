@@ -33,7 +33,7 @@ subtest 'no_aof: a crash' => sub {
     is(failing($text), 'no_aof', 'a stock Redis fails one check');
     cmp_ok(length $text, '<', 640, 'the error is short');
     unlike($text, qr/["\\]/, 'and needs no escapes in JSON');
-    like($text, qr/If only the queues use this Redis, run .* live server and every replica, and only then save/,
+    like($text, qr/If only the queues use this Redis, run .* live server and every replica, wait for the AOF rewrite, then/,
          'it gives the condition and the order');
     like($site->error_log, qr/\[error\].*\Q$text/, 'the log has it');
     is(stopped($site), 'no_aof', 'and the metrics');

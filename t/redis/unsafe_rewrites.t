@@ -22,7 +22,7 @@ sub cancel_child { my ($redis) = @_; return kill USR1 => children($redis->pid) }
 subtest 'sends during the first rewrite' => sub {
     my $redis = stock_redis();
     my $site = site($redis);
-    my $unfinished = qr/not finished its append-only file/;
+    my $unfinished = qr/not finished its first AOF rewrite/;
     my $is_unfinished = sub { any { $_->{message} =~ $unfinished } findings($site, 'no_aof') };
 
     like(refusal($site), qr/no append-only file/, 'a send is rejected');
@@ -37,7 +37,10 @@ subtest 'sends during the first rewrite' => sub {
     cancel_child($redis);
     wait_for { $redis->cli(qw/INFO persistence/) =~ /aof_rewrite_in_progress:1/ };
     ok($is_unfinished->(), 'and one that runs');
-    like(refusal($site), qr/\[no_aof\] Redis has $unfinished.* Wait until/, 'a send is told to wait');
+    like(refusal($site), qr/\[no_aof\] Redis has $unfinished.* wait for the AOF rewrite/, 'a send is told to wait');
+
+    $site->reload(drained => 30);
+    like(refusal($site), $unfinished, 'also by a new worker');
 
     $redis->command(qw/CONFIG SET appendonly no rdb-key-save-delay 0/);
     $redis->command(qw/CONFIG SET appendonly yes/);
@@ -48,9 +51,26 @@ subtest 'sends during the first rewrite' => sub {
     is(scalar findings($site, 'no_aof'), 0, 'a later rewrite fails no check');
     is(refusal($site, 'second'), '', 'and stops no send');
 
+    $site->reload(drained => 30);
+    is(refusal($site, 'third'), '', 'also of a new worker');
+
     cancel_child($redis);
     crash($site, qw/--appendonly yes --appendfsync always/);
-    is(bodies($site), 'first second', 'a crash keeps both');
+    is(bodies($site), 'first second third', 'a crash keeps them');
+    $site->finish;
+};
+
+subtest 'a server that has always had its AOF' => sub {
+    my $redis = safe_redis();
+    my $site = site($redis);
+
+    is(refusal($site, 'first'), '', 'a send is stored');
+
+    $redis->command(qw/CONFIG SET rdb-key-save-delay 60000000/);
+    $redis->command('BGREWRITEAOF');
+    is(scalar findings($site, 'no_aof'), 0, 'its first rewrite fails no check');
+
+    cancel_child($redis);
     $site->finish;
 };
 

@@ -58,12 +58,8 @@ ngx_queues_redis_refusal_remedy(u_char *p, u_char *last,
 {
     const char *fix = ngx_queues_checks[check].fix;
 
-    if (check == NGX_QUEUES_CHECK_NO_AOF && inspect->safety.aof == 1) {
-        fix = "wait until Redis has written it; if that fails, Redis's log has "
-              "the cause";
-
-    } else if (check == NGX_QUEUES_CHECK_DEFAULT_USER
-               && inspect->default_user.result == NGX_QUEUES_REDIS_DEFAULT_HIDDEN)
+    if (check == NGX_QUEUES_CHECK_DEFAULT_USER
+        && inspect->default_user.result == NGX_QUEUES_REDIS_DEFAULT_HIDDEN)
     {
         fix = "run \"ACL SETUSER USER '+acl|dryrun'\" on every server, and "
               "save the ACL";
