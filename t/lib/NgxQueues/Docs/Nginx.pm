@@ -84,6 +84,10 @@ sub whole {
         $text =~ /^\s*queues_backlog\s+\S+\s+disk/m
             ? (queues_backlog_path => '/var/lib/nginx/queues') : (),
 
+        # Locations alone go into a server whose page names the credentials.
+        $top{location} && $text =~ /\bqueues_sqs_api\b/
+            ? (queues_sqs_credentials => '/etc/nginx/docs.sqs') : (),
+
         # The file around a fragment starts the module, and has a resolver.
         $top{events} ? () : (queues_queue => 'docs/docs/docs', resolver => '127.0.0.1'),
     );
