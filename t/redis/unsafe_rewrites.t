@@ -37,7 +37,7 @@ subtest 'sends during the first rewrite' => sub {
     cancel_child($redis);
     wait_for { $redis->cli(qw/INFO persistence/) =~ /aof_rewrite_in_progress:1/ };
     ok($is_unfinished->(), 'and one that runs');
-    like(refusal($site), qr/\[no_aof\] Redis has $unfinished.* wait for the AOF rewrite/, 'a send is told to wait');
+    like(refusal($site), qr/\[no_aof\] Redis has $unfinished.* wait for the AOF rewrite/, 'the error says to wait');
 
     $site->reload(drained => 30);
     like(refusal($site), $unfinished, 'also by a new worker');
