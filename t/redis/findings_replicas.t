@@ -26,7 +26,7 @@ my $address = $replica->tcp_address;
 
 my $timers = NgxQueues::Clock->new(monotonic => 1);
 my $site = site($redis, workers => 3, timers => $timers, http => 'queues_redis_timeout 120s;',
-                accept => 'slow_disk few_replicas replica_lag missing_replica shared_database');
+                accept => 'slow_disk few_replicas replica_lag missing_replica sends_paused shared_database');
 my $base = $site->{http};
 
 sub set { my @settings = @_; return $replica->command(qw/CONFIG SET/, @settings) }
@@ -39,7 +39,7 @@ sub logged { return scalar(() = $site->error_log =~ /\[error\].*"unsafe_replica"
 
 sub await_replicas {
     $redis->synced;
-    wait_for { $primary->command(qw/INFO replication/) !~ /,lag=[1-9]/ } or die "a replica stays silent\n";
+    wait_for { $primary->command(qw/INFO replication/) !~ /,offset=0,|,lag=[1-9]/ } or die "a replica stays silent\n";
 
     return;
 }
@@ -239,7 +239,10 @@ subtest 'a new replica' => sub {
     is_deeply([ sort split /, /, unsafe() ],
               [ sort "$address fails no_aof", $spare->tcp_address . ' fails eviction' ], 'each replica has a finding');
 
+    # Only the loss of a replica that the first worker has seen in sync starts a survey.
+
     set(@SAFE);
+    inspections(2);
     $spare->kill;
     ok(await_gauge(0, 4), 'the finding ends when the replica is gone');
     $primary->command(UNLINK => map { "ngxq:pad$_" } 1 .. 200);
