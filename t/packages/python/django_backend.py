@@ -189,6 +189,64 @@ class Backend(unittest.TestCase):
         kept.refresh()
         self.assertEqual(Queue("default").request("GET")["totals"]["sent"], 2)
 
+    @with_options(queues={"slow": {"max_backlog": 1, "retry_seconds": 0}})
+    def test_a_failed_send_does_not_skip_the_later_tasks(self):
+        to_full_queue = tasks.repeat.using(queue_name="slow")
+        to_full_queue.enqueue()
+        with (self.assertRaisesRegex(QueuesError, "queue_full"),
+              self.assertLogs("ngx_queues", "ERROR") as logged,
+              transaction.atomic()):
+            results = [tasks.repeat.enqueue(1), to_full_queue.enqueue()]
+            transaction.on_commit(self.fail)
+            with transaction.atomic():
+                rolled_back = tasks.repeat.enqueue(0)
+                transaction.set_rollback(True)
+            with transaction.atomic():
+                results += tasks.repeat.enqueue(2), to_full_queue.enqueue()
+            results.append(tasks.repeat.enqueue(3))
+        self.assertEqual([bool(each.id) for each in (*results, rolled_back)],
+                         [True, False, True, False, True, False])
+        self.assertEqual(Queue("default").request("GET")["totals"]["sent"], 3)
+        [line] = logged.output
+        self.assertRegex(line, r"task shop\.tasks\.repeat failed.*queue_full")
+
+    def test_a_failed_receiver_does_not_skip_the_later_tasks(self):
+        def fail_once(**arguments):
+            signals.task_enqueued.disconnect(fail_once)
+            raise KeyError
+
+        signals.task_enqueued.connect(fail_once)
+        with self.assertRaises(KeyError), transaction.atomic():
+            results = [tasks.repeat.enqueue() for _ in range(2)]
+        self.assertTrue(all(each.id for each in results))
+
+    def test_the_tasks_of_a_transaction_share_their_retries(self):
+        def send_in_outage(seconds_per_attempt):
+            """Returns the time that has passed, and the queues tried last."""
+            def attempt(client, method, path, *others):
+                clock.sleep(seconds_per_attempt)
+                queues.append(path.split("/")[-2])
+                raise QueuesError("no response")
+
+            queues, clock = [], mock.Mock()
+            clock.monotonic = lambda: sum(
+                call.args[0] for call in clock.sleep.call_args_list)
+            with (mock.patch("ngx_queues._http.Exchange", attempt),
+                  mock.patch("ngx_queues._time.sleep", clock.sleep),
+                  mock.patch("ngx_queues._time.monotonic", clock.monotonic),
+                  self.assertRaises(QueuesError),
+                  self.assertLogs("ngx_queues", "ERROR") as logged,
+                  transaction.atomic()):
+                for name in ["default", "slow"] * 3:
+                    tasks.repeat.using(queue_name=name).enqueue()
+            self.assertEqual(len(logged.output), 5)
+            return round(clock.monotonic()), queues[-5:]
+
+        self.assertEqual(send_in_outage(0),
+                         (10, ["slow", "default", "slow", "default", "slow"]))
+        self.assertEqual(send_in_outage(10),
+                         (30, ["default", "default", "slow"]))
+
     def test_an_unsent_id_can_be_read_but_not_saved(self):
         class Export(models.Model):
             task_id = models.CharField(max_length=63)
