@@ -20,6 +20,7 @@ from ngx_queues._lease import leases_of
 from ngx_queues._loop import Loop
 from ngx_queues._outcomes import Outcome
 from ngx_queues._slot import Slot
+from ngx_queues._source import Source
 
 
 def in_child(function):
@@ -132,6 +133,18 @@ class Package(unittest.TestCase):
         source.receipts.leases[0].end(Outcome(succeeded=True))
         source.receive(1, wait_seconds=2)
         self.assertEqual(source._loop.post.call_args.args[2]["waitSeconds"], 0)
+
+    def test_polls_that_were_open_together_count_once(self):
+        def poll(count):
+            for _ in range(count):
+                source.receive(10, wait_seconds=2)
+            calls = source._loop.post.call_args_list[-count:]
+            for call in calls:
+                call.args[3]({"messages": []})
+            return calls[-1].args[2]["waitSeconds"]
+
+        source = Source(mock.Mock(), self.queue, None, 30, 1, print, dict)
+        self.assertEqual([poll(count) for count in (3, 1, 1, 1)], [2, 2, 2, 10])
 
     def test_request_outlasts_a_long_poll(self):
         self.queue.configure()
