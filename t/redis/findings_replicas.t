@@ -183,17 +183,17 @@ subtest 'the period' => sub {
 
 subtest 'a replica that the node cannot read' => sub {
     my $log = length $site->error_log;
+    my $unread = qr/this node cannot read the settings that replica \Q$address\E would have after a failover/;
 
     $replica->command(qw/ACL SETUSER queues off/);
-    like(reported('replica_persistence'), qr/^replica \Q$address\E: Redis rejected the user name or password/,
-         'a rejected password');
+    like(reported('replica_persistence'), qr/^$unread: Redis rejected the user name or password/, 'a rejected password');
     is(gauge(), 'absent', 'leaves the gauge unknown');
 
     $replica->command(qw/ACL SETUSER queues on -info/);
-    like(reported('replica_persistence'), qr/: it denies INFO: /, 'a denied INFO');
+    like(reported('replica_persistence'), qr/^$unread: it denies INFO$/, 'a denied INFO');
 
     $replica->command(qw/ACL SETUSER queues +info -config|get/);
-    like(reported('replica_persistence'), qr/: it denies CONFIG GET appendfsync: /, 'a denied CONFIG GET');
+    like(reported('replica_persistence'), qr/^$unread: it denies CONFIG GET appendfsync$/, 'a denied CONFIG GET');
 
     $replica->command(qw/ACL SETUSER queues +config|get/);
     is(reported('replica_persistence'), '', 'the repair ends the finding');

@@ -85,7 +85,7 @@ subtest 'IPv6' => sub {
     # Its connections to the primary and on the cluster bus stay.
 
     $replica->command(qw/CONFIG SET bind 127.0.0.1/);
-    like(reported($site), qr/: replica \[::1\]:$port: cannot connect/, 'an unreachable replica is unknown');
+    like(reported($site), qr/ replica \[::1\]:$port would have after a failover: cannot connect/, 'an unreachable replica is unknown');
     unlike($site->error_log, qr/\[(?:error|warn)\].*:$port$/m, 'and is not logged');
     $site->finish;
 };

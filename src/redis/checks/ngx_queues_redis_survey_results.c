@@ -106,24 +106,26 @@ ngx_queues_redis_survey_message(u_char *buf, ngx_queues_check_e check,
 
     u_char      *p;
     ngx_uint_t   i;
-    const char  *separator;
+    const char  *noun, *separator;
 
-    p = ngx_slprintf(buf, last, "%s%s",
-                     *result->address ? "replica " : "a replica",
-                     result->address);
+    noun = *result->address ? "replica " : "a replica";
 
     if (check == NGX_QUEUES_CHECK_REPLICA_PERSISTENCE) {
-        p = ngx_slprintf(p, last, ": %s", result->cause);
+        p = ngx_slprintf(buf, last, "this node cannot read the settings that "
+                         "%s%s would have after a failover: %s",
+                         noun, result->address, result->cause);
 
-    } else {
-        separator = " fails ";
+        return (ngx_str_t) { p - buf, buf };
+    }
 
-        for (i = 0; i < NGX_QUEUES_NCHECKS; i++) {
-            if (result->failed & ngx_queues_check_bit(i)) {
-                p = ngx_slprintf(p, last, "%s%V", separator,
-                                 &ngx_queues_checks[i].name);
-                separator = " and ";
-            }
+    p = ngx_slprintf(buf, last, "%s%s", noun, result->address);
+    separator = " fails ";
+
+    for (i = 0; i < NGX_QUEUES_NCHECKS; i++) {
+        if (result->failed & ngx_queues_check_bit(i)) {
+            p = ngx_slprintf(p, last, "%s%V", separator,
+                             &ngx_queues_checks[i].name);
+            separator = " and ";
         }
     }
 
