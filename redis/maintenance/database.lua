@@ -8,7 +8,8 @@ local find, match = string.find, string.match
 local SAMPLE = '200'            -- keys
 local MIN_FOREIGN = 3           -- a provider may keep a key or two of its own
 local MAX_VISITS = 200          -- projects, queues, topics and logs
-local DATABASES = 16            -- Redis's default
+local MAX_DATABASES = 32        -- that have keys
+local DEFAULT_DATABASES = 16
 
 -- A key of a queue's generation, which only a message creates: queue/key.lua
 local MESSAGE_KEY = '^ngxq:{[^}]*}:[mzu]:%w+:%d+$'
@@ -117,23 +118,55 @@ function Database.inspect()
 end
 
 
+-- Unlike a denied call, this leaves no entry in the ACL log.
+local function try_allowed(command, argument)
+    local _, is_allowed = pcall(redis.acl_check_cmd, command, argument)
+
+    return is_allowed == true and try(command, argument)
+end
+
+
+-- Returns the numbers of the databases that have keys.  Without INFO, those
+-- that Redis has by default.
+local function list_databases()
+    local keyspace, numbers = try_allowed('INFO', 'keyspace'), {}
+
+    if type(keyspace) == 'string' then
+        for number in string.gmatch(keyspace, '\ndb(%d+):') do
+            numbers[#numbers + 1] = number
+        end
+    else
+        for number = 0, DEFAULT_DATABASES - 1 do
+            numbers[#numbers + 1] = number
+        end
+    end
+
+    return numbers
+end
+
+
 -- SELECT in a function does not affect its caller.
 local function try_select(number)
-    local _, is_allowed = pcall(redis.acl_check_cmd, 'SELECT', number)
+    local reply = try_allowed('SELECT', number)
 
-    return is_allowed == true and try('SELECT', number).ok
+    return reply and reply.ok
 end
 
 
 -- Returns 1 if another program has keys in this Redis, and no message was ever
--- sent to it.  Cost: that of inspect() for each database; nginx calls it only
--- while sends are stopped.
+-- sent to it.  A Redis that is too large to search counts as used.
+-- Cost: that of inspect() for each database; nginx calls it only while sends
+-- are stopped.
 function Database.check_foreign()
-    local is_shared = false
+    local numbers, is_shared = list_databases(), false
+
+    if #numbers > MAX_DATABASES then
+        return 0
+    end
 
     -- The caller's database comes first, because SELECT may be denied.
-    for number = -1, DATABASES - 1 do
-        if number < 0 or try_select(number) then
+    for index = 0, #numbers do
+        if index == 0 or try_select(numbers[index]) then
             local foreign, has_messages = sample()
 
             if not foreign or has_messages or may_be_used() then

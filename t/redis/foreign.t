@@ -111,6 +111,38 @@ subtest 'a cache that evicts, in another database' => sub {
     $site->finish;
 };
 
+subtest 'more than 16 databases' => sub {
+    my $redis = stock_redis(qw/--databases 64/);
+    my $client = $redis->client;
+
+    $client->call(SELECT => 40);
+    $client->call(MSET => map { ("cache:$_", 'x') } 1 .. 3);
+
+    my $site = site($redis);
+    my $is_foreign = sub { scalar grep { $_->{message} =~ /belongs to another program/ } findings($site) };
+
+    ok($is_foreign->(), 'a cache in a late one is found');
+
+    fill_cache($redis, 3);
+    $client->call(SELECT => 63);
+    $client->call(ZADD => 'ngxq:node:{0}:ex', 0, 'mark');
+    ok(!$is_foreign->(), 'and so are messages');
+
+    $client->call('FLUSHDB');
+    $redis->command(qw/ACL SETUSER default -info/);
+    ok($is_foreign->(), 'without INFO, a cache in an early one is found');
+
+    $redis->command(qw/ACL SETUSER default +info/);
+
+    for my $number (1 .. 32) {
+        $client->call(SELECT => $number);
+        $client->call(qw/SET cache:1 x/);
+    }
+
+    ok(!$is_foreign->(), 'too many to search may hold messages');
+    $site->finish;
+};
+
 subtest 'the address and the login' => sub {
     my $redis = safe_redis();
 
