@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 
-# A restart ignores the AOF until its first rewrite has ended. With "no-appendfsync-on-rewrite yes",
-# Redis also does not sync during a snapshot or a later rewrite.
+# A restart ignores the AOF until its first rewrite has ended, also after a full sync.
+# With "no-appendfsync-on-rewrite yes", Redis also does not sync during a snapshot or a later rewrite.
 
 use strict;
 use warnings;
@@ -9,15 +9,41 @@ use warnings;
 use List::Util 'any';
 use Test::More;
 
+use NgxQueues::Clock;
 use NgxQueues::Findings 'findings';
 use NgxQueues::ManagedProxy;
 use NgxQueues::Process 'children';
+use NgxQueues::RedisSentinel;
 use NgxQueues::Unsafe qw/stock_redis safe_redis site refusal apply_commands bodies crash/;
 use NgxQueues::Wait;
 
 # Redis takes SIGUSR1 for a cancellation, and reports no error.
 
 sub cancel_child { my ($redis) = @_; return kill USR1 => children($redis->pid) }
+
+# Lets a replica that has had an AOF copy its primary again. The rewrite after that never ends.
+
+sub resync {
+    my ($replica, $primary) = @_;
+
+    $replica->await_rewrite;
+    $replica->rewrite_aof;
+    $replica->follow(undef);
+    $replica->command(qw/SET diverged 1/);
+    $replica->command(qw/CONFIG SET rdb-key-save-delay 60000000/);
+    $replica->follow($primary);
+
+    return $replica->synced;
+}
+
+sub end_rewrite {
+    my ($redis) = @_;
+
+    $redis->command(qw/CONFIG SET rdb-key-save-delay 0/);
+    cancel_child($redis);
+
+    return $redis->await_rewrite;
+}
 
 subtest 'sends during the first rewrite' => sub {
     my $redis = stock_redis();
@@ -71,6 +97,82 @@ subtest 'a server that has always had its AOF' => sub {
     is(scalar findings($site, 'no_aof'), 0, 'its first rewrite fails no check');
 
     cancel_child($redis);
+    $site->finish;
+};
+
+subtest 'a second rewrite before the next inspection' => sub {
+    my $redis = stock_redis();
+    my $site = site($redis, timers => NgxQueues::Clock->new(monotonic => 1));
+
+    $redis->command(qw/CONFIG SET rdb-key-save-delay 60000000/);
+    $redis->command(qw/CONFIG SET appendonly yes appendfsync always/);
+    is(scalar findings($site, 'no_aof'), 1, 'the first one fails the check');
+
+    end_rewrite($redis);
+    $redis->command(qw/CONFIG SET rdb-key-save-delay 60000000/);
+    $redis->command('BGREWRITEAOF');
+    is(scalar findings($site, 'no_aof'), 0, 'the second one does not');
+
+    end_rewrite($redis);
+    $site->finish;
+};
+
+subtest 'a promotion after a full sync' => sub {
+    my ($redis, $other) = map { safe_redis(qw/--repl-diskless-sync-delay 0/) } 1, 2;
+    my $site = site($redis);
+
+    is(refusal($site, 'first'), '', 'a send is stored');
+
+    $other->follow($redis);
+    $other->synced;
+    $other->follow(undef);
+    resync($redis, $other);
+    $redis->follow(undef);
+
+    ok(wait_for(sub { findings($site, 'no_aof') }), 'doctor reports the rewrite');
+    like(refusal($site), qr/\[no_aof\] Redis has not finished its first AOF rewrite/, 'a send is rejected');
+
+    $site->reload(drained => 30);
+    like(refusal($site), qr/\[no_aof\]/, 'also by a new worker');
+
+    end_rewrite($redis);
+    ok(wait_for(sub { refusal($site, 'second') eq '' }), 'a send is stored after the rewrite');
+
+    $redis->command(qw/CONFIG SET rdb-key-save-delay 60000000/);
+    $redis->command('BGREWRITEAOF');
+    $site->reload(drained => 30);
+    is(refusal($site, 'third'), '', 'a later rewrite stops no send of a new worker');
+
+    cancel_child($redis);
+    crash($site);
+    is(bodies($site), 'first second third', 'a crash keeps them');
+    $site->finish;
+};
+
+subtest 'the same with Sentinel' => sub {
+    my $redis = NgxQueues::RedisSentinel->new(replicas => 2, aof => 1, config => [qw/--appendfsync always/]);
+    my $primary = $redis->primary;
+    my ($promoted, $other) = $redis->replicas_of($primary);
+    my $site = site($redis);
+
+    $other->command(qw/CONFIG SET replica-priority 0/);
+    resync($promoted, $primary);
+
+    my ($sentinel) = $redis->sentinels;
+
+    wait_for { $sentinel->cli(qw/SENTINEL REPLICAS queues/) =~ /^slave-priority\n0$/m } 60;
+    $redis->synced;
+    $primary->kill;
+    is($redis->fail_over, $promoted, 'the replica is promoted during its rewrite');
+
+    ok(wait_for(sub { refusal($site) eq '' }), 'a send that a replica confirms is stored');
+    is(scalar findings($site, 'no_aof'), 0, 'and no check fails');
+
+    $site->configure(http => "$site->{http} queues_redis_replicas off;");
+    $site->reload(drained => 30);
+    like(refusal($site), qr/\[no_aof\]/, 'a send that waits for no replica is rejected');
+
+    end_rewrite($promoted);
     $site->finish;
 };
 
