@@ -45,6 +45,9 @@ subtest 'a retry policy' => sub {
     }
 
     is(result('subscriptions update jobs --retry off')->{retryPolicy}, undef, '--retry off removes all of it');
+    result("subscriptions update jobs $all_rules");
+    is(result('subscriptions update jobs --retry off --pause-on off --pause-after off')->{retryPolicy}, undef,
+       'also if its rules are off too');
     like(outcome('subscriptions update jobs --pause-on 410'), qr/^2 .*--pause-on needs --retry/, 'a new one needs its delays');
 };
 
