@@ -77,19 +77,33 @@ subtest 'a failed read changes nothing' => sub {
 };
 
 subtest 'a key that may not read' => sub {
-    for (["subscriptions update $id --retry 7s --pause-on 410", 'subscriptions.get, --retry also resets --pause-after, --acknowledge-on.'],
-         ["subscriptions update $id --format raw --signature svix", 'subscriptions.get, --signature also removes any stored secret.'],
-         ['queues update jobs --rate 9/s', 'get, --rate also resets --burst.'],
-         ['queues update jobs --dead-letter-queue dead --max-receive-count 6', 'get, --dead-letter-queue also resets --on-expiry.'])
-    {
-        my ($line, $warning) = @$_;
+    my $stored = sub { [@{ result('queues get jobs') }{qw/rateLimit redrivePolicy/},
+                        @{ result('subscriptions get jobs') }{qw/retryPolicy rateLimit target/}] };
 
-        like(outcome("$line --key updater"), qr/^0 .*warning: without the permission queues\.\Q$warning\E$/m, $line);
+    $cli->ok({ stdin => 'whsec_' . 'abcd' x 8 }, qw/subscriptions update jobs --format raw --signature svix --signature-secret-file -/);
+
+    my $before = $stored->();
+
+    for (["subscriptions update $id --retry 7s --pause-on 410", '--pause-after, --acknowledge-on'],
+         ["subscriptions update $id --pause-on off", '--retry, --pause-after, --acknowledge-on'],
+         ["subscriptions update $id --signature svix", '--signature-secret-file or --no-signature-secret'],
+         ['queues update jobs --rate 9/s', '--burst'],
+         ['queues update jobs --burst 9', '--rate'],
+         ['queues update jobs --dead-letter-queue dead --max-receive-count 6', '--on-expiry'])
+    {
+        my ($line, $missing) = @$_;
+
+        like(outcome("$line --key updater"), qr/^4 .*403.*Nothing was changed.* add \Q$missing\E\.$/s, $line);
     }
 
-    is_deeply(result('subscriptions get jobs')->{retryPolicy}, { delaysSeconds => [7], pauseOn => [410] }, 'it still updates');
-    is(outcome("subscriptions update $id $all_rules --key updater"), '0 ', 'no warning if it names every member');
-    like(outcome("subscriptions update $id --pause-on off --key updater"), qr/^[1-9] .*403/s, 'it cannot keep the delays');
+    is_deeply($stored->(), $before, 'an update that omits a member changes nothing');
+
+    is(outcome("$_ --key updater"), '0 ', $_)
+        for "subscriptions update $id --retry 7s --pause-on 410 --pause-after off --acknowledge-on off",
+            "subscriptions update $id --signature svix --no-signature-secret", 'queues update jobs --rate 9/s --burst 1',
+            'queues update jobs --dead-letter-queue dead --max-receive-count 6 --on-expiry delete';
+    is_deeply([result('subscriptions get jobs')->{retryPolicy}, result('subscriptions get jobs')->{target}{signature}],
+              [{ delaysSeconds => [7], pauseOn => [410] }, { name => 'svix' }], 'one that names them all applies');
 };
 
 $server->finish;

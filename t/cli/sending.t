@@ -51,7 +51,9 @@ for my $case (
     [qr/cannot be combined/, qw/--attribute-header A=b --no-attribute-headers/],
     [qr/cannot be combined/, qw/--signature svix --no-signature/],
     [qr/cannot be combined/, qw/--report-queue reports --no-report-queue/],
+    [qr/cannot be combined/, qw/--signature svix --no-signature-secret --signature-secret-file/, $file],
     [qr/requires --signature/, '--signature-secret-file', $file],
+    [qr/requires --signature/, '--no-signature-secret'],
     [qr/--signature-secret-file: No such/, qw/--signature acme --signature-secret-file hush/],
     [qr/secret/, qw/--signature acme/],
     [qr/raw.*Remove that setting too/, qw/--format batch/],
@@ -89,6 +91,8 @@ spurt($file, 'whsec_' . 'abcd' x 8);
 $cli->ok(@update, qw/--signature svix --signature-secret-file/, $file);
 like($cli->run(@update, qw/--signature svix/)->{err}, qr/would remove the stored secret/, 'but not an optional secret');
 ok($cli->ok(qw/subscriptions get events --json/)->{json}[0]{target}{signature}{partial}, 'which stays');
+is_deeply($cli->ok(@update, qw/--signature svix --no-signature-secret --json/)->{json}[0]{target}{signature},
+          { name => 'svix' }, 'unless the command removes it');
 
 $cli->ok(qw/queues delete reports --yes/);
 $cli->ok(qw/send events body/);

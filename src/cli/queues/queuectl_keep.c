@@ -7,7 +7,7 @@
 
 
 queuectl_exit_e
-queuectl_keep_read(queuectl_t *q, queuectl_answer_t *a)
+queuectl_keep_read(queuectl_t *q, const char *flags, queuectl_answer_t *a)
 {
     queuectl_buf_t      id = { 0 };
     queuectl_exit_e     rc = QUEUECTL_OK;
@@ -26,10 +26,14 @@ queuectl_keep_read(queuectl_t *q, queuectl_answer_t *a)
         r.name = id.data;
     }
 
-    if (rc == QUEUECTL_OK && queuectl_http_send(q, &r, a) != QUEUECTL_OK
-        && a->status != 403)
-    {
+    if (rc == QUEUECTL_OK && queuectl_http_send(q, &r, a) != QUEUECTL_OK) {
         rc = queuectl_http_failed(q, a);
+    }
+
+    if (a->status == 403) {
+        queuectl_error("Nothing was changed, because the update must read the "
+                       "settings that it keeps. Grant that permission, or add "
+                       "%s.", flags);
     }
 
     queuectl_buf_free(&id);
@@ -49,7 +53,9 @@ queuectl_keep(queuectl_t *q, const char *policy, const queuectl_kept_t *members,
     const queuectl_kept_t  *kept;
 
     for (kept = members; kept->flag; kept++) {
-        if (!queuectl_given(q, kept->flag)) {
+        if (!queuectl_given(q, kept->flag)
+            && (kept == members || strcmp(kept->flag, kept[-1].flag) != 0))
+        {
             queuectl_buf_print(&omitted, "%s--%s", omitted.len ? ", " : "",
                                kept->flag);
         }
@@ -59,19 +65,7 @@ queuectl_keep(queuectl_t *q, const char *policy, const queuectl_kept_t *members,
         return QUEUECTL_OK;
     }
 
-    rc = queuectl_keep_read(q, &a);
-
-    if (a.status == 403 && !queuectl_given(q, members[0].flag)) {
-        rc = queuectl_http_failed(q, &a);
-
-    } else if (a.status == 403) {
-        queuectl_error("warning: without the permission queues.%sget, --%s "
-                       "also resets %s.",
-                       strcmp(q->command->group, "queues") ? "subscriptions."
-                                                           : "",
-                       members[0].flag, omitted.data);
-    }
-
+    rc = queuectl_keep_read(q, omitted.data, &a);
     stored = queuectl_json_get(a.json, policy);
 
     for (kept = members; kept->flag; kept++) {

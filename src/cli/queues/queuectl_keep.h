@@ -19,10 +19,12 @@ typedef struct {
 
 /*
  * Reads the resource that an update changes.  Other commands get an empty
- * response, and 403 is no error.  The caller frees the response in any case.
+ * response.  A key that may not read is told to add "flags", which avoid the
+ * read.  The caller frees the response in any case.
  */
 
-queuectl_exit_e queuectl_keep_read(queuectl_t *q, queuectl_answer_t *a);
+queuectl_exit_e queuectl_keep_read(queuectl_t *q, const char *flags,
+    queuectl_answer_t *a);
 
 /*
  * Adds the stored members whose flags are not given to the open "object".  The

@@ -107,20 +107,28 @@ queuectl_subscription_unset(queuectl_t *q, const char *flag, const char *none,
 static queuectl_exit_e
 queuectl_target_signature(queuectl_t *q, queuectl_buf_t *target)
 {
-    queuectl_exit_e  rc;
+    const char       *secret_flag;
+    queuectl_exit_e   rc;
+
+    secret_flag = queuectl_given(q, "signature-secret-file")
+                  ? "signature-secret-file"
+                  : queuectl_given(q, "no-signature-secret")
+                  ? "no-signature-secret" : NULL;
 
     if (!queuectl_given(q, "signature")) {
-        return queuectl_given(q, "signature-secret-file")
-               ? queuectl_usage(q, "--signature-secret-file requires "
-                                   "--signature")
+        return secret_flag
+               ? queuectl_usage(q, "--%s requires --signature", secret_flag)
                : QUEUECTL_OK;
     }
 
     queuectl_buf_member_json(target, "signature", "{");
 
     rc = queuectl_fields_text(q, "signature", "name", target);
+    rc = rc ? rc : queuectl_subscription_unset(q, "signature-secret-file",
+                                               "no-signature-secret", "secret",
+                                               target);
 
-    if (rc == QUEUECTL_OK && !queuectl_given(q, "signature-secret-file")) {
+    if (rc == QUEUECTL_OK && secret_flag == NULL) {
         rc = queuectl_target_check_secret(q);
     }
 
@@ -147,19 +155,16 @@ queuectl_target_check_secret(queuectl_t *q)
     queuectl_span_t    stored;
     queuectl_answer_t  a;
 
-    rc = queuectl_keep_read(q, &a);
+    static const char  flags[] =
+        "--signature-secret-file or --no-signature-secret";
+
+    rc = queuectl_keep_read(q, flags, &a);
     stored = queuectl_json_get(queuectl_json_get(a.json, "target"),
                                "signature");
 
     if (queuectl_json_member_true(stored, "partial")) {
         rc = queuectl_usage(q, "--signature would remove the stored secret: "
-                               "add --signature-secret-file, or first run the "
-                               "command with --no-signature");
-
-    } else if (a.status == 403) {
-        queuectl_error("warning: without the permission "
-                       "queues.subscriptions.get, --signature also removes any "
-                       "stored secret.");
+                               "add %s", flags);
     }
 
     queuectl_http_free(&a);
