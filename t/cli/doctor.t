@@ -9,6 +9,7 @@ use Digest::SHA 'sha256_hex';
 use Test::More;
 
 use NgxQueues::Cli;
+use NgxQueues::Endpoint;
 use NgxQueues::Process 'free_port';
 use NgxQueues::RedisServer;
 use NgxQueues::Server;
@@ -96,6 +97,24 @@ like(doctor_with(QUEUES_URL => $server->url . '/object'), qr/\A1 .*no "findings"
 like(doctor_with(QUEUES_URL => $server->url . '/future'),
      qr/\A1 fatal: c\n  a[^\e\n]+b\n  Fix: f\n/,
      'an unknown level fails, and control characters are escaped');
+
+my $other = NgxQueues::Endpoint->new(plain => 1);
+my $other_url = 'http://127.0.0.1:' . $other->port;
+
+for (['Spring Boot', 3, { status => 404, body => '{"status":404,"error":"Not Found","message":"No static resource."}' }],
+     ['Spring Security', 4, { status => 401 }],
+     ['a page for every path', 1, { body => '<!doctype html>', headers => [Server => 'gunicorn'] }])
+{
+    my ($what, $status, $response) = @$_;
+
+    $other->on('*', $response);
+    like(doctor_with(QUEUES_URL => $other_url), qr/\A$status .*not from nginx.*Another program.*port/s, "$what has the port");
+}
+
+$other->on('*', { status => 403, body => '{"error":"permission_denied","message":"No."}', headers => [Server => 'envoy'] },
+                { status => 404, body => '<center>nginx</center>', headers => [Server => 'envoy'] });
+like(doctor_with(QUEUES_URL => $other_url), qr/\A4 .*permission_denied/s, "a proxy passes the API's error");
+like(doctor_with(QUEUES_URL => $other_url), qr/\A3 .*has no diagnostics/s, "or nginx's error page");
 
 $redis->shutdown;
 like(doctor_with(), qr/\A1 error: unavailable/, 'Redis is down');
