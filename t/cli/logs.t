@@ -284,9 +284,14 @@ $r = logs(qw/messages seen --limit 300/);
 is(join(' ', $r->{out} =~ /^Status +(\w+)$/mg) . $r->{err}, 'pending ' x 248 . 'processing processing',
    'the statuses of more than one response');
 is(logs(qw/messages seen --limit 2/)->{err}, "queuectl: showing the newest 2; use --limit N for more\n", 'a part');
+is(scalar(() = logs(qw/messages seen --limit 200 --verbose/)->{err} =~ m{> GET \S+/messages}g), 1, 'one page takes one request');
 $q->push('seen', map +{ payload => $_, partition => 'other' }, 1 .. 800);
 like(logs(qw/messages seen --limit 2000 --raw/)->{err}, qr/incomplete after 1000; use --partition/, 'the limit of several partitions');
 like(logs(qw/group w seen/)->{out}, qr/^seen +other +0 +800 /m, 'a group lags in a partition that it has not read');
+$q->push('wide', map +{ payload => $_, partition => "p$_" }, 1 .. 1000);
+$q->messages('wide', consumerGroup => 'all');
+like(logs(qw/group all/, @$_)->{err}, qr/only 1000 partitions/, "a group's list says that it is full: @$_") for ['wide'], ['--json'];
+logs(qw/delete wide --yes/);
 like(logs(qw/configure seen --lease-time 0/)->{out}, qr/^Lease time +1m$/m, 'a lease time of 0 is 60 seconds');
 
 # pops without a group

@@ -80,10 +80,10 @@ queuectl_logs_groups(queuectl_t *q)
 static queuectl_exit_e
 queuectl_logs_group(queuectl_t *q)
 {
-    int                is_full;
+    size_t             listed = 0;
     queuectl_buf_t     path;
     queuectl_exit_e    rc;
-    queuectl_span_t    name = { 0 }, queue, partitions;
+    queuectl_span_t    name = { 0 }, queue, partitions, item;
     queuectl_table_t   table;
     queuectl_answer_t  a;
 
@@ -104,8 +104,14 @@ queuectl_logs_group(queuectl_t *q)
     while (rc == QUEUECTL_OK
            && queuectl_json_next_member(a.json, &name, &queue))
     {
+        partitions = queuectl_json_get(queue, "partitions");
+        item = (queuectl_span_t) { 0 };
+
+        while (queuectl_json_next(partitions, &item)) {
+            listed++;
+        }
+
         if (!q->json) {
-            partitions = queuectl_json_get(queue, "partitions");
             queuectl_logs_group_queue(name, partitions, &table);
         }
     }
@@ -131,10 +137,9 @@ queuectl_logs_group(queuectl_t *q)
         queuectl_out_json(a.json);
     }
 
-    is_full = (table.cells.n > 7 * (QUEUECTL_LOGS_GROUP_PARTITIONS - 1));
     queuectl_table_end(q, &table);
 
-    if (is_full) {
+    if (listed >= QUEUECTL_LOGS_GROUP_PARTITIONS) {
         queuectl_note(q, "only %d partitions can be listed%s",
                       QUEUECTL_LOGS_GROUP_PARTITIONS,
                       q->narguments == 2 ? "" : "; pass QUEUE to list one queue's");

@@ -35,27 +35,45 @@ const queuectl_command_t  queuectl_logs_messages_commands[] = {
 };
 
 
-/* Offsets count from the newest message, so later pushes must be left out. */
+/*
+ * Offsets count from the newest message.  So if one page is not enough, this
+ * sets "to" to leave out later pushes, and reads the page again.
+ */
 
 static queuectl_exit_e
-queuectl_logs_messages_end(queuectl_t *q, queuectl_buf_t *to)
+queuectl_logs_messages_first(queuectl_t *q, long long limit, queuectl_buf_t *to,
+    queuectl_answer_t *a)
 {
-    queuectl_exit_e    rc;
-    queuectl_span_t    newest = { 0 };
-    queuectl_answer_t  a;
+    long long        n;
+    queuectl_exit_e  rc;
+    queuectl_span_t  messages, item = { 0 }, newest = { 0 };
 
-    rc = queuectl_logs_messages_page(q, "messages", 1, 0, NULL, &a);
+    rc = queuectl_logs_messages_page(q, "messages", limit, 0, NULL, a);
 
-    if (rc == QUEUECTL_OK
-        && queuectl_json_next(queuectl_json_get(a.json, "messages"), &newest)
-        && queuectl_json_member_text(newest, "createdAt", to))
-    {
-        rc = queuectl_sleep(1);     /* until no push can get that timestamp */
+    if (rc != QUEUECTL_OK) {
+        return rc;
     }
 
-    queuectl_http_free(&a);
+    messages = queuectl_json_get(a->json, "messages");
 
-    return rc;
+    for (n = 0; queuectl_json_next(messages, &item); n++) {
+        newest = n ? newest : item;
+    }
+
+    if (n >= limit
+        || !queuectl_json_member_true(queuectl_json_get(a->json, "pagination"),
+                                      "hasMore")
+        || !queuectl_json_member_text(newest, "createdAt", to))
+    {
+        return QUEUECTL_OK;
+    }
+
+    queuectl_http_free(a);
+
+    rc = queuectl_sleep(1);         /* until no push can get that timestamp */
+
+    return rc ? rc : queuectl_logs_messages_page(q, "messages", limit, 0,
+                                                 to->data, a);
 }
 
 
@@ -67,13 +85,11 @@ queuectl_logs_messages(queuectl_t *q)
     queuectl_buf_t     to = { 0 };
     queuectl_exit_e    rc;
     queuectl_span_t    pagination;
-    queuectl_answer_t  a;
+    queuectl_answer_t  a = { 0 };
 
     rc = queuectl_logs_message_form(q);
-    rc = rc ? rc : queuectl_logs_messages_end(q, &to);
 
     if (rc != QUEUECTL_OK) {
-        queuectl_buf_free(&to);
         return rc;
     }
 
@@ -85,8 +101,9 @@ queuectl_logs_messages(queuectl_t *q)
 
     do {
         previous = offset;
-        rc = queuectl_logs_messages_page(q, "messages", limit - n, offset,
-                                         to.data, &a);
+        rc = offset ? queuectl_logs_messages_page(q, "messages", limit - n,
+                                                  offset, to.data, &a)
+                    : queuectl_logs_messages_first(q, limit, &to, &a);
         rc = rc ? rc : queuectl_logs_messages_print(q, a.json, &n);
 
         if (rc == QUEUECTL_OK) {
