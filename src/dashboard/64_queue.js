@@ -64,6 +64,7 @@ async function queuePage(id) {
     charts.update(remember(now))
     schedules.update(now.schedules)
     messages.countsChanged()
+    syncDiagnostics(hasSharedProblem(now))
     assess()
     health.investigate().then(assess)
   }

@@ -97,6 +97,7 @@ function subRow(id, sub) {
       tell()
     }
     status.replaceChildren(...rowStatus(counted))
+    syncDiagnostics(hasSharedProblem(counted))        // unlike queues, a project's subscriptions all have the same ones
     return countsOf(id, counted)
   })
 }

@@ -36,6 +36,7 @@ async function subPage(id) {
     page.counts = counted.counts
     page.changed(sub)
     health.show(counted.problems.length ? counted.problems : [allClear(counted)])
+    syncDiagnostics(hasSharedProblem(counted))
     overview.replaceChildren(...subTiles(counted))
     delivery.replaceChildren(...(counted.pushStatus ? [deliveryCard(counted.pushStatus)] : []))
     const samples = remember(countsOf(id, counted))

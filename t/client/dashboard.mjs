@@ -19,7 +19,7 @@ import { gates } from "./dashboard/gates.mjs"
 import { diagnostics } from "./dashboard/diagnostics.mjs"
 import { readable } from "./dashboard/readable.mjs"
 import { reading } from "./dashboard/hostile.mjs"
-import { correctedUrl, fewFailures, sendsRejected } from "./dashboard/health.mjs"
+import { correctedUrl, fewFailures, partlyShared, sendsRejected } from "./dashboard/health.mjs"
 import { history } from "./dashboard/history.mjs"
 import { inbox } from "./dashboard/inbox.mjs"
 import { finished, jobOptions, projectSchedules, unfinished } from "./dashboard/jobs.mjs"
@@ -57,7 +57,7 @@ try {
     deadLetterTopics, fullNames, scrolledSubscription,
     problems, inbox, noRetryDelay, unreachable, full, manyQueues, gates, staleRefresh, outages, jobOptions, finished, projectSchedules,
     packages, namedJobs, jobSummaries, unfinished,
-    fewFailures, correctedUrl })
+    fewFailures, correctedUrl, partlyShared })
   const wanted = all.filter(([name]) => !only || only.includes(name))
   await Promise.all(Array.from({ length: Math.min(4, availableParallelism()) }, async () => {
     while (wanted.length) await browser.play(...wanted.shift())

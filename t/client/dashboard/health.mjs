@@ -18,6 +18,39 @@ async function checkViews(t, route, what, ready, options = {}) {
   }
 }
 
+// Only the page's own polling runs: the banner's timer never fires, and nothing calls t.look().
+async function openWithoutBannerTimer(t) {
+  const page = await t.open()
+  await page.addInitScript(() => {
+    const { setTimeout } = window
+    window.setTimeout = (run, delay) => (delay === 30000 ? 0 : setTimeout(run, delay))
+  })
+  await t.visit(page)
+  return page
+}
+
+// As with a late spool, which only the queues of inboxes have.
+export async function partlyShared(t) {
+  for (const name of ["inbox", "other"]) await t.api("POST", "/queues", { name })
+  const page = await openWithoutBannerTimer(t)
+  const shared = { code: "sends_spooled", title: "Sends are spooled", severity: "warning", shared: true, rank: 0, message: "Late.", advice: "Wait." }
+  await page.route(/\/projects\/partlyShared\/queues[/?]/, async (route) => {
+    const response = await route.fetch()
+    const json = await response.json()
+    for (const queue of json.queues ?? [json]) if (queue.name === "inbox") queue.problems = [shared]
+    await route.fulfill({ response, json })
+  })
+  let loads = 0
+  page.on("request", (request) => { loads += Number(request.url().endsWith("/diagnostics")) })
+  await t.login(page)
+  await attentionRows(page).filter({ hasText: "Sends are spooled" }).waitFor()
+
+  // A survey starts only after the previous one is drawn.
+  for (let i = 0; i < 2; i++) await page.waitForRequest(/\/queues\?.*view=full/)
+  t.is(loads, 2, "the diagnostics load at the login and when the problem begins, not at each refresh")
+  await page.unrouteAll({ behavior: "ignoreErrors" })
+}
+
 export async function sendsRejected(t) {
   for (let i = 1; i <= 8; i++) await t.api("POST", "/queues", { name: `q${i}` })
   await t.api("POST", "/queues/q8/pause", {})
@@ -27,13 +60,7 @@ export async function sendsRejected(t) {
   const tenant = await t.inside("#/queues/q1", asTenant)
   await within(tenant, "Health").getByText("Healthy").waitFor()
 
-  // Only the page's own polling runs: the banner's timer never fires, and nothing calls t.look().
-  const admin = await t.open()
-  await admin.addInitScript(() => {
-    const { setTimeout } = window
-    window.setTimeout = (run, delay) => (delay === 30000 ? 0 : setTimeout(run, delay))
-  })
-  await t.visit(admin)
+  const admin = await openWithoutBannerTimer(t)
   await Promise.all([admin.waitForResponse(/diagnostics$/), t.login(admin)])
   await attentionRows(admin).waitFor()
   const finding = within(admin, "Server diagnostics").getByText("eviction", { exact: true }).first()
