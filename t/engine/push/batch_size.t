@@ -159,11 +159,54 @@ for (qw/standard fifo/) {
         is("$trial->{size} " . claim()->{size}, '10 1', 'then one whole batch');
         advance($TIMEOUT);
         fail_with($trial, 'timeout 0');
-        advance($TRIAL - $TIMEOUT - 1);
-        is(claim()->{size}, 1, 'a failed one changes nothing');
+        advance(4 * $TRIAL - $TIMEOUT - 1);
+        is(claim()->{size}, 1, 'a failed one postpones the next');
         advance(1);
         succeed($TIMEOUT - 1, 0, claim());
         is(claim()->{size}, 10, 'a successful one ends the reduction, however slow it was');
+    };
+
+    subtest "$kind: failed trials" => sub {
+        subscribe(100, vt => 43_200);
+
+        my ($failing, $concurrent) = (claim(), claim());
+
+        advance($TIMEOUT);
+        fail_with($concurrent, 'timeout 0', 43_200_000);
+
+        for my $timeouts (5, 20, 80, 320, 320) {
+            fail_with($failing, 'timeout 0', 43_200_000);
+            advance(($timeouts - 1) * $TIMEOUT - 1);
+
+            my $lone = claim();
+
+            advance(1);
+            $failing = claim();
+            is("$lone->{size} $failing->{size}", '1 10', "the next is due after $timeouts timeouts");
+            succeed($TIMEOUT, 0, $lone);
+        }
+
+        fail_with($failing, 'timeout 0', 43_200_000);
+        fail_with(claim(), 'timeout 0', 43_200_000);
+        advance($TRIAL - 1);
+        is(claim()->{size}, 1, "a lone message's timeout starts no trial");
+        advance(1);
+        is(claim()->{size}, 10, 'but restores the first interval, because the endpoint was down');
+    };
+
+    subtest "$kind: a trial of only attempts" => sub {
+        subscribe(40, with_dead_letters(), mrc => 1);
+        fail_with(claim(), 'timeout 0');
+        succeed(3, 0, claim());
+        advance($TRIAL);
+
+        my $delivery = claim();
+
+        is($delivery->{size}, 3, 'there is none while the size follows the speed');
+        fail_with($delivery, 'timeout 0');
+        is(claim()->{size}, 1, 'nor right after a timeout');
+        advance($TRIAL);
+        is(claim()->{size}, 10, 'only if the size stays at one');
     };
 
     subtest "$kind: a trial waits for a backlog" => sub {

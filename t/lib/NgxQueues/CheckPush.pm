@@ -92,7 +92,7 @@ sub _record {
     push @p, "is of $s->{q}, found at $q" if $s->{q} ne $q;
     push @p, map { "$_ is $s->{$_}" } grep { $s->{$_} !~ /^(?:0|[1-9]\d*)\z/ }
         qw(to bs mc ct ut ver fn w ls nd ne nm);
-    push @p, "cb is $s->{cb}" if defined $s->{cb} && $s->{cb} !~ /^[1-9] [1-9]\d*\z/;
+    push @p, "cb is $s->{cb}" if defined $s->{cb} && $s->{cb} !~ /^[1-9] [1-9]\d* [1-9]\d* \d+\z/;
     push @p, "fl is $s->{fl}" if $s->{fl} !~ /^[01]\z/;
     push @p, "le is $s->{le}"
         if $s->{le} !~ /^(?:\d+ [^ ]+ \d+ .*)?\z/s
