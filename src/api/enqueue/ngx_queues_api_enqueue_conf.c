@@ -305,7 +305,8 @@ ngx_queues_api_enqueue_parse(ngx_conf_t *cf, ngx_command_t *cmd, void *conf)
 
     enqueue->qlcf = conf;
     enqueue->qlcf->enqueue = enqueue;
-    enqueue->qlcf->keyless = (enqueue->verifier.name.len > 0);
+    enqueue->qlcf->verifies = (enqueue->verifier.name.len > 0);
+    enqueue->qlcf->keyless = enqueue->qlcf->verifies;
 
     enqueue->next = qmcf->enqueues;
     qmcf->enqueues = enqueue;
