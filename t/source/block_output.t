@@ -60,6 +60,15 @@ like($err, qr/^nginx: \[emerg\] unknown directive "expected_error"/m, "a file th
 ($out, $err) = prove(block_file(warns => 'warn "careful at t/file.t line 1.\n"', $expected_error));
 like("$out$err", qr/^Result: FAIL.*^careful/ms, 'a warning fails a file, and is printed');
 
+sub exit_code_after_warning {
+    my ($file) = @_;
+
+    return system(qq{$^X -MNgxQueues::Warnings -e 'warn "careful at $file line 1.\\n"' 2>$dir/stderr}) >> 8;
+}
+
+is(exit_code_after_warning("$NgxQueues::Process::top/t/lib/NgxQueues/Env.pm"), 1, 'so does one from the harness');
+is(exit_code_after_warning('/home/t/lib/Test/Nginx/Socket.pm'), 0, 'but none from another folder named t');
+
 # Test::Nginx would sleep for 30 seconds between its attempts to start nginx.
 
 my $no_sleep = 'no warnings; *Test::Nginx::Util::sleep = sub { }';

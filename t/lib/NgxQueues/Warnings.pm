@@ -7,14 +7,27 @@ package NgxQueues::Warnings;
 use strict;
 use warnings;
 
+use Cwd 'abs_path';
+
+my $tests = abs_path(__FILE__) =~ s{lib/NgxQueues/Warnings\.pm\z}{}r;
 my $owner = $$;
 my $warned = 0;
 
 sub warned { return $warned }
 
+# Test::Nginx warns too, and its path can have another folder named t.
+
+sub is_test {
+    my ($file) = @_;
+
+    local $! = 0;
+
+    return $file =~ m{\At/} || index(abs_path($file) // '', $tests) == 0;
+}
+
 $SIG{__WARN__} = sub {
     print STDERR @_;
-    $warned ||= $_[0] =~ m{ at (?:\S*/)?t/\S+ line \d+};
+    $warned ||= grep { is_test($_) } $_[0] =~ / at (\S+) line \d+/g;
 };
 
 # prove does not say which of the concurrent files has died. INIT runs after
