@@ -100,10 +100,8 @@ local function measure(log, group, selected, rows)
             row.unknown = true
         end
 
-        if cursor and Lane.is_leased(cursor, log.c.now) then
-            row.processing = row.processing + max(0, cursor.last + 1 - first)
-        end
-
+        row.processing = row.processing
+                         + Lane.count_leased(partition, cursor, log.c.now)
         rows[partition.l] = row
     end
 end

@@ -291,6 +291,16 @@ function Lane.is_leased(cursor, now)
 end
 
 
+-- How many of a partition's stored messages are in a cursor's live lease.
+function Lane.count_leased(partition, cursor, now)
+    if not (cursor and Lane.is_leased(cursor, now)) then
+        return 0
+    end
+
+    return max(0, cursor.last - max(cursor.committed, partition.head - 1))
+end
+
+
 -- Nobody holds the lane any more.
 function Lane.let_go(c)
     c.lease, c.expiry, c.last, c.lastseg, c.ids = '', 0, 0, 0, nil

@@ -7,9 +7,11 @@ local Lane, Log = require('log.lane'), require('log.log')
 local LogQueue, Recover = require('log.queue'), require('log.recover')
 local Page = require('lib.page')
 local call, table_remove, min = redis.call, table.remove, math.min
+local match = string.match
 
 local PAGE = 100            -- labels of a call
 local LANES = 1000          -- lanes of a call
+local DEAD = 1000           -- most dead letters that are counted by partition
 local SUM = 1000            -- queues over which a call sums
 local MODE = '__QUEUE_MODE__'
 
@@ -20,6 +22,51 @@ local function mode_lag(t)
     local g = Lane.group_named(t, MODE)
 
     return g and Group.lag(t, g) or ''
+end
+
+
+-- How many messages the queue mode has leased; empty if the call would read
+-- over 1,000 cursors.  Leased and delayed partitions have future scores.
+local function mode_leased(log)
+    local context, group = log.c, Lane.group_named(log, MODE)
+    local future, leased = '(' .. context.text, 0
+    local count = group and call('ZCOUNT', group.ready, future, '+inf') or 0
+    local cursors_read = (context.cursors_read or 0) + count
+
+    if count == 0 then
+        return 0
+    elseif cursors_read > LANES then
+        return ''
+    end
+
+    local numbers = call('ZRANGEBYSCORE', group.ready, future, '+inf')
+
+    for _, entry in ipairs(Group.group_lanes(log, group, numbers)) do
+        leased = leased + Lane.count_leased(entry.lane, entry.cur, context.now)
+    end
+
+    context.cursors_read = cursors_read
+
+    return leased
+end
+
+
+-- Returns a table of partition number → dead letters, or nothing if the log has
+-- too many to count.
+local function dead_by_partition(log)
+    if call('ZCARD', log.p.rows) > DEAD then
+        return
+    end
+
+    local index, counts = call('HGETALL', log.p.row_of), {}
+
+    for i = 1, #index, 2 do
+        local number = match(index[i], '^%d+')
+
+        counts[number] = (counts[number] or 0) + #Lib.matches(index[i + 1], '%d+')
+    end
+
+    return counts
 end
 
 
@@ -43,18 +90,20 @@ end
 
 -- log_get: a queue.
 -- pushed counts all messages ever.  lag is that of the queue mode, or empty if
--- it was never used.  Errors: NOQUEUE.
--- Cost: O(1).
+-- it was never used.  leased is empty if it is unknown.  Errors: NOQUEUE.
+-- Cost: O(1000).
 LogList.log_get = Log.with_log(function(_, _, t)
-    return Lib.append(append_log({}, t, true), t.last, t.p.s, mode_lag(t))
+    return Lib.append(append_log({}, t, true), t.last, t.p.s, mode_lag(t),
+                      mode_leased(t))
 end)
 
 
 -- log_lanes: lanes of a queue, in the order in which they came.
--- At most 1,000.  newest and oldest are message timestamps.  committed and
--- lease_deadline are those of the queue mode, which has passed the messages before
--- its start.  Errors: NOQUEUE.
--- Cost: O(limit).
+-- At most 1,000.  newest and oldest are message timestamps.  committed,
+-- lease_deadline and leased are those of the queue mode, which has passed the
+-- messages before its start.  dead_letters is empty if it is unknown.
+-- Errors: NOQUEUE.
+-- Cost: O(limit + 1000).
 LogList.log_lanes = Log.with_log(function(_, args, t)
     local offset, now = args.offset, t.c.now
     local out, ls = { t.p.q, now, t.lanes }, {}
@@ -66,6 +115,7 @@ LogList.log_lanes = Log.with_log(function(_, args, t)
     local lanes, mode = Lane.read_many(t.p, ls), Lane.group_named(t, MODE)
     local firsts = Lib.call_with('ZMSCORE', t.p.oldest, ls)
     local cursors = mode and Log.many('HMGET', mode.cursors, ls, #ls) or {}
+    local dead = dead_by_partition(t)
 
     for i, lane in ipairs(lanes) do
         local cur = cursors[i] and Lane.cursor(cursors[i])
@@ -78,7 +128,9 @@ LogList.log_lanes = Log.with_log(function(_, args, t)
                        lane.head, lane.next, lane.last,
                        lane.head < lane.next and firsts[i] or '',
                        cur and cur.committed or first and first - 1 or '',
-                       cur and Lane.is_leased(cur, now) and cur.expiry or '')
+                       cur and Lane.is_leased(cur, now) and cur.expiry or '',
+                       Lane.count_leased(lane, cur, now),
+                       dead and (dead[lane.l] or 0) or '')
         end
     end
 
@@ -87,7 +139,7 @@ end)
 
 
 -- log_queues: the queues of these names that exist, as in log_get.
--- Cost: O(names).
+-- Cost: O(names + 1000).
 function LogList.log_queues(root, args)
     local c, names, out = Log.call(root), args.names, {}
 
@@ -96,8 +148,7 @@ function LogList.log_queues(root, args)
 
         if t then
             out[#out + 1] = names[i]
-            append_log(out, t)
-            out[#out + 1] = mode_lag(t)
+            Lib.append(append_log(out, t), mode_lag(t), mode_leased(t))
         end
     end
 
@@ -152,9 +203,28 @@ function LogList.log_labels(root, args)
 end
 
 
+-- Like mode_leased(), for the logs of some names.
+local function sum_leased(context, names)
+    local total = 0
+
+    for _, name in ipairs(names) do
+        local log = Log.listed(context, name)
+        local leased = log and mode_leased(log) or 0
+
+        if leased == '' then
+            return ''
+        end
+
+        total = total + leased
+    end
+
+    return total
+end
+
+
 -- log_overview: sums over the queues of a project, 1,000 in a call.
 -- next continues the sums, and is empty at the end.  namespaces and tasks count
--- the whole project.
+-- the whole project.  leased is empty if it is unknown.
 -- Cost: O(1000).
 function LogList.log_overview(root, args)
     local c = Log.call(root)
@@ -164,7 +234,7 @@ function LogList.log_overview(root, args)
 
     return { more and names[SUM] or '', s.queues, s.lanes, s.n, s.pushed,
              s.dead, s.lag, s.groups, call('ZCARD', LogQueue.spaces(root)),
-             call('ZCARD', LogQueue.tasks(root)) }
+             call('ZCARD', LogQueue.tasks(root)), sum_leased(c, names) }
 end
 
 

@@ -48,8 +48,8 @@ is(counts($a->{messages}), '3 3 0', 'its messages');
 my ($m) = $q->messages('a', partition => '1', batch => 2);
 
 $q->ack([$m]);
-is(counts($q->get('resources/queues')->{json}{queues}[0]{messages}), '3 2 0',
-   'one is consumed');
+is(counts($q->get('resources/queues')->{json}{queues}[0]{messages}), '3 2 1',
+   'one is consumed, and one leased');
 
 $r = $q->get('resources/queues', limit => 1);
 is(names($r) . " $r->{json}{next}", 'a a', 'a page');
@@ -67,7 +67,7 @@ is(keys_of($r), 'createdAt id name namespace options pagination partitions task 
 is("$r->{id} $r->{name} $r->{options}{leaseTime} $r->{options}{retryLimit}",
    "$configured->{queueId} a 7 3", 'what it is');
 is(counts($r->{totals}) . " $r->{totals}{completed} $r->{totals}{deadLetter}",
-   '3 2 0 1 0', 'its sums');
+   '3 2 1 1 0', 'its sums');
 
 my ($p, $o) = @{ $r->{partitions} };
 
@@ -76,7 +76,7 @@ is(keys_of($p), 'createdAt id leasedUntil name newestMessage oldestMessage stats
 is(keys_of($p->{stats}), 'completed deadLetter failed pending processing total',
    'of its numbers');
 is("$p->{id} $p->{name} $o->{name}", "$m->{partitionId} 1 2", 'in their order');
-is(counts($p->{stats}) . " $p->{stats}{completed}", '2 1 0 1', 'the first');
+is(counts($p->{stats}) . " $p->{stats}{completed}", '2 1 1 1', 'the first');
 is(counts($o->{stats}), '1 1 0', 'and the second');
 like($p->{$_}, $moment, $_) for qw/createdAt oldestMessage newestMessage leasedUntil/;
 is($o->{leasedUntil}, undef, 'which is not leased');
@@ -117,20 +117,30 @@ for my $path (qw{resources/overview status}) {
     is("$r->{queues} $r->{partitions} $r->{namespaces} $r->{tasks}", '2 3 1 2',
        $path);
     is(counts($r->{messages}) . " $r->{messages}{completed} "
-       . "$r->{messages}{deadLetter}", '4 2 0 2 1', 'its messages');
+       . "$r->{messages}{deadLetter}", '4 2 1 2 1', 'its messages');
     like($r->{timestamp}, $moment, 'when');
-    is(keys_of($r->{lag}{time}), 'avg max median min', 'lag');
-    is(keys_of($r->{throughput}), 'ingestedPerSecond processedPerSecond',
-       'throughput');
+    is_deeply($r->{lag}{$_}, { map { $_ => undef } qw/avg max median min/ }, "lag.$_ is unknown")
+        for qw/time offset/;
+    is_deeply($r->{throughput}, { ingestedPerSecond => undef, processedPerSecond => undef },
+              'so is throughput');
 }
+
+# each partition has its own dead letters, and only the default group's leases count
+
+$q->ack([$q->messages('a', partition => '2', consumerGroup => $_)], 'dlq') for qw/g h/;
+$q->messages('a', partition => '1', consumerGroup => 'g', batch => 2);
+$r = $q->get('resources/queues/a')->{json};
+is(join(' ', map { @$_{qw/processing deadLetter/} } $r->{totals}, map { $_->{stats} } @{ $r->{partitions} }),
+   '1 2 1 0 0 2', 'leases and dead letters');
 
 # of many queues: sums take several calls, a list has pages
 
 my @items = map { { queue => sprintf('z%04d', $_), payload => 1 } } 1 .. 2100;
 
 $q->post('push', { items => [splice @items, 0, 100] }) while @items;
+$q->messages('z2100');
 $r = $q->get('resources/overview')->{json};
-is("$r->{queues} $r->{partitions} $r->{messages}{total}", '2102 2103 2104',
+is("$r->{queues} $r->{partitions} " . counts($r->{messages}), '2102 2103 2104 2102 2',
    'sums over many queues');
 
 my ($after, $pages, $n) = ('', 0, 0);
@@ -143,5 +153,22 @@ do {
 } while (defined $after && $pages < 50);
 
 is("$n $pages", '2102 22', 'and all pages of them');
+
+# beyond the work limit, a count is null
+
+$q->push('wide', map { { partition => "$_", payload => 1 } } 1 .. 1001);
+
+my @leased = $q->messages('wide', batch => 1000, partitions => 1000);
+
+is(counts($q->get('resources/queues/wide')->{json}{totals}), '1001 1001 1000', '1,000 leased partitions');
+push @leased, $q->messages('wide');
+$r = $q->get('resources/queues/wide', limit => 1)->{json};
+is(counts($r->{totals}) . ', ' . counts($r->{partitions}[0]{stats}), '1001 1001 -, 1 1 1', 'one more');
+is(counts($q->get('resources/overview')->{json}{messages}), '3105 3103 -', 'also for the project');
+
+$q->ack(\@leased, 'dlq');
+$r = $q->get('resources/queues/wide', limit => 1)->{json};
+is_deeply([$r->{totals}{processing}, $r->{totals}{deadLetter}, $r->{partitions}[0]{stats}{deadLetter}],
+          [0, 1001, undef], 'over 1,000 dead letters');
 
 done_testing();

@@ -296,9 +296,9 @@ uint64_t ngx_queues_api_queen_now(void);
 void ngx_queues_api_queen_put_defaults(ngx_queues_json_t *out,
     const char *name);
 
-/* Writes the message counts of a project, queue or partition. */
+/* Writes the message counts of a project, queue or partition; -1 is null. */
 void ngx_queues_api_queen_put_counts(ngx_queues_json_t *out, uint64_t total,
-    uint64_t pending, uint64_t dead_letters);
+    uint64_t pending, int64_t leased, int64_t dead_letters);
 
 /* The surface's store_error. */
 void ngx_queues_api_queen_failed(ngx_queues_api_t *api,

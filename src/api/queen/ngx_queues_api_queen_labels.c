@@ -85,6 +85,8 @@ ngx_queues_api_queen_overview_page(ngx_queues_api_t *api,
     sum->dead_letters += page->dead_letters;
     sum->pending += page->pending;
     sum->groups += page->groups;
+    sum->leased = (sum->leased < 0 || page->leased < 0)
+                  ? -1 : sum->leased + page->leased;
 
     if (page->next.len) {
         if (!ngx_queues_api_abandoned(api)) {
@@ -104,16 +106,18 @@ ngx_queues_api_queen_overview_page(ngx_queues_api_t *api,
 
     ngx_queues_json_object(&out, "messages");
     ngx_queues_api_queen_put_counts(&out, sum->messages, sum->pending,
-                                    sum->dead_letters);
+                                    sum->leased, sum->dead_letters);
     ngx_queues_json_uint(&out, "pushed", sum->pushed);
     ngx_queues_json_end_object(&out);
 
-    /* no rates are kept */
+    /* no rates are kept, and lags would take a scan of every group */
 
     ngx_queues_api_queen_put_constant(&out,
-        "\"lag\":{\"time\":{\"avg\":0,\"median\":0,\"min\":0,\"max\":0},"
-        "\"offset\":{\"avg\":0,\"median\":0,\"min\":0,\"max\":0}},"
-        "\"throughput\":{\"ingestedPerSecond\":0,\"processedPerSecond\":0}");
+        "\"lag\":{"
+        "\"time\":{\"avg\":null,\"median\":null,\"min\":null,\"max\":null},"
+        "\"offset\":{\"avg\":null,\"median\":null,\"min\":null,\"max\":null}},"
+        "\"throughput\":{"
+        "\"ingestedPerSecond\":null,\"processedPerSecond\":null}");
 
     ngx_queues_api_queen_put_time(&out, "timestamp",
                                   ngx_queues_api_queen_now());

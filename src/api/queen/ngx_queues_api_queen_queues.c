@@ -1,7 +1,7 @@
 
 /*
- * Queues, as they are.  What the queue mode has not consumed is pending; how
- * much of it is leased would take a look at every partition.
+ * Queues, as they are.  What the queue mode has not consumed is pending, and
+ * the leased part of that is also processing.
  */
 
 #include "ngx_queues_api_queen.h"
@@ -25,6 +25,7 @@ typedef struct {
     ngx_queues_json_t        out;
     ngx_queues_log_counts_t  counts;
     uint64_t                 pending;
+    int64_t                  leased;
 } ngx_queues_api_queen_queues_t;
 
 
@@ -33,16 +34,29 @@ typedef struct {
     ((log)->lag < 0 ? (log)->counts.messages : (uint64_t) (log)->lag)
 
 
+static void
+ngx_queues_api_queen_put_count(ngx_queues_json_t *out, const char *name,
+    int64_t count)
+{
+    if (count < 0) {
+        ngx_queues_json_null(out, name);
+
+    } else {
+        ngx_queues_json_uint(out, name, count);
+    }
+}
+
+
 void
 ngx_queues_api_queen_put_counts(ngx_queues_json_t *out, uint64_t total,
-    uint64_t pending, uint64_t dead_letters)
+    uint64_t pending, int64_t leased, int64_t dead_letters)
 {
     ngx_queues_json_uint(out, "total", total);
     ngx_queues_json_uint(out, "pending", pending);
-    ngx_queues_json_uint(out, "processing", 0);
+    ngx_queues_api_queen_put_count(out, "processing", leased);
     ngx_queues_json_uint(out, "completed", total - ngx_min(total, pending));
     ngx_queues_json_uint(out, "failed", 0);
-    ngx_queues_json_uint(out, "deadLetter", dead_letters);
+    ngx_queues_api_queen_put_count(out, "deadLetter", dead_letters);
 }
 
 
@@ -82,7 +96,7 @@ ngx_queues_api_queen_put_summary(ngx_queues_json_t *out,
     ngx_queues_json_object(out, "messages");
     ngx_queues_json_uint(out, "total", row->counts.messages);
     ngx_queues_json_uint(out, "pending", ngx_queues_api_queen_pending(row));
-    ngx_queues_json_uint(out, "processing", 0);
+    ngx_queues_api_queen_put_count(out, "processing", row->leased);
     ngx_queues_json_uint(out, "deadLetter", row->counts.dead_letters);
     ngx_queues_json_end_object(out);
     ngx_queues_json_end_object(out);
@@ -229,7 +243,8 @@ ngx_queues_api_queen_put_stats(ngx_queues_json_t *out, uint64_t log_id,
     ngx_queues_api_queen_put_time(out, "createdAt", row->created);
     ngx_queues_json_object(out, "stats");
     ngx_queues_api_queen_put_counts(out, row->next - row->head,
-                                    row->next - 1 - passed, 0);
+                                    row->next - 1 - passed, row->leased,
+                                    row->dead_letters);
     ngx_queues_json_end_object(out);
     ngx_queues_api_queen_put_time(out, "oldestMessage", row->oldest);
     ngx_queues_api_queen_put_time(out, "newestMessage",
@@ -261,7 +276,7 @@ ngx_queues_api_queen_queue_respond(ngx_queues_api_t *api,
     ngx_queues_json_object(out, "totals");
     ngx_queues_json_uint(out, "partitions", reply->total);
     ngx_queues_api_queen_put_counts(out, ctx->counts.messages, ctx->pending,
-                                    ctx->counts.dead_letters);
+                                    ctx->leased, ctx->counts.dead_letters);
     ngx_queues_json_uint(out, "pushed", ctx->counts.pushed);
     ngx_queues_json_end_object(out);
 
@@ -284,6 +299,7 @@ ngx_queues_api_queen_queue_found(ngx_queues_api_t *api,
 
     ctx->counts = log->counts;
     ctx->pending = ngx_queues_api_queen_pending(log);
+    ctx->leased = log->leased;
 
     ngx_queues_api_begin(api, out, 0);
 

@@ -210,6 +210,11 @@ sub check_views {
             }
         }
 
+        # Up to 0.12.0, only a log's totals count its dead letters.
+        if ($path =~ m{^/api/v1/resources/queues/}) {
+            delete $_->{stats}{deadLetter} for map { @{ $_->{partitions} } } @pair;
+        }
+
         count_late_group(@pair) if $path =~ m{^/api/v1/messages\?};
         $self->is_compatible(@pair, join('|', qr/AgeSeconds$|ExpiryInSeconds$|timeLag|^rank$/i, $ignored // ()),
                              "$title: GET $path");
