@@ -79,3 +79,16 @@ my $message = '/api/v1/messages/00000000-0000-8000-8000-00000057906a/t';
 --- error_code eval: [(400) x 6, 404, 404]
 --- response_body_like eval
 [('deadLetterId must be a positive integer') x 6, ('Message not found') x 2]
+
+
+
+=== TEST 6: a misspelled, repeated or misplaced option does not widen a change
+--- request eval
+my $message = '/api/v1/messages/00000000-0000-8000-8000-00000057906a/t';
+["DELETE $message?dead_letter_id=7", "POST $message/retry?deadLetterID=7",
+ "DELETE $message?deadLetterId=7&deadLetterId=8", 'DELETE /api/v1/dlq?queue=one&deadLetterId=7',
+ qq(POST /api/v1/consumer-groups/g/queues/one/seek?mustExist=true\n{"toEnd": true})]
+--- error_code eval: [(400) x 5]
+--- response_body_like eval
+[('is not supported by this operation') x 2, 'must appear only once', 'is not supported by this operation',
+ 'must be in the JSON body']

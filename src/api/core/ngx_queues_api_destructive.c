@@ -42,6 +42,7 @@ static const ngx_str_t  ngx_queues_api_selections = ngx_string(
     "id message messageId receiptHandle ackId entries transactionId groupId "
     "queue queueName namespace task orderingKey state status attribute q query "
     "where match deadLetterReason from to source sourceQueue sourceQueueId "
+    "deadLetterId "
 
     /* the words below miss these if a name is all in one case */
 

@@ -46,8 +46,10 @@ static const ngx_queues_api_route_t *const  ngx_queues_api_queen_tables[] = {
 static const ngx_queues_api_options_t  ngx_queues_api_queen_options[] = {
     { "QueenPurgeDeadLetters",
       .parameters = ngx_string("queue consumerGroup") },
+    { "QueenDeleteMessage", .parameters = ngx_string("deadLetterId") },
+    { "QueenRetryMessage", .parameters = ngx_string("deadLetterId") },
     { "QueenDeleteGroup", .parameters = ngx_string("deleteMetadata") },
-    { "QueenSeek", .fields = ngx_string("toEnd timestamp") },
+    { "QueenSeek", .fields = ngx_string("toEnd timestamp mustExist") },
     { "QueenSubscription", .fields = ngx_string("subscriptionTimestamp") },
     { .route = NULL }
 };
