@@ -114,8 +114,9 @@ function logMessages(page) {
     }
     const searched = status.value && end > 0 && h("p", { class: "muted small" },
       `Searched messages ${count(offset + 1)}–${count(end)}: ${plural(messages.length, "match", "matches")}.`)
-    const cut = truncated && !hasMore && note(`Only ${count(end)} of the log's ${plural((await oneLog(page.name)).totals.total, "message")} `
-      + "can be listed together. Enter a partition above to list all of its messages.", "warn")
+    const missing = truncated && (hasMore ? "This list leaves out some messages, possibly the newest ones."
+      : `Only ${count(end)} of the log's ${plural((await oneLog(page.name)).totals.total, "message")} can be listed together.`)
+    const cut = missing && note(`${missing} Enter a partition above to list all of its messages.`, "warn")
     const line = pages.line(hasMore ? end : null)
     if (messages.length) {
       const asOf = h("p", { class: "muted small" }, "Newest first, as of ", moment(new Date().toISOString()))

@@ -287,6 +287,9 @@ is(logs(qw/messages seen --limit 2/)->{err}, "queuectl: showing the newest 2; us
 is(scalar(() = logs(qw/messages seen --limit 200 --verbose/)->{err} =~ m{> GET \S+/messages}g), 1, 'one page takes one request');
 $q->push('seen', map +{ payload => $_, partition => 'other' }, 1 .. 800);
 like(logs(qw/messages seen --limit 2000 --raw/)->{err}, qr/incomplete after 1000; use --partition/, 'the limit of several partitions');
+$q->push('wide', map +{ payload => $_, partition => "p$_" }, 1 .. 1001);
+like(logs(qw/messages wide --limit 1/)->{err}, qr/newer messages may be missing; use --partition/, 'partitions that are left out');
+$q->delete('resources/queues/wide');
 like(logs(qw/group w seen/)->{out}, qr/^seen +other +0 +800 /m, 'a group lags in a partition that it has not read');
 $q->push('wide', map +{ payload => $_, partition => "p$_" }, 1 .. 1000);
 $q->messages('wide', consumerGroup => 'all');

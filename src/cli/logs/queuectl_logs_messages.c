@@ -127,6 +127,11 @@ queuectl_logs_messages(queuectl_t *q)
     if (has_more) {
         queuectl_note(q, "showing the newest %lld; use --limit N for more", n);
 
+        if (truncated) {
+            queuectl_note(q, "some partitions are left out, so newer messages "
+                             "may be missing; use --partition PARTITION");
+        }
+
     } else if (truncated) {
         queuectl_note(q, "the list is incomplete after %lld; use --partition "
                          "PARTITION for the other messages", n);

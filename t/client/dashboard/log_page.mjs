@@ -140,7 +140,11 @@ export async function logListing(t) {
 
   await open("wide")
   t.is((await allIds(page)).sort(), newestFirst(150).sort(), "and the messages of 150 partitions")
-  t.is(await page.getByText("can be listed together").count(), 0, "a complete list has no warning")
+  t.is(await page.getByText("Enter a partition above").count(), 0, "a complete list has no warning")
+
+  await push(t, "widest", 1001, (i) => `p${i}`)
+  card = await open("widest")
+  t.ok(await card.getByText("possibly the newest ones. Enter a partition").isVisible(), "the first page warns of partitions that are left out")
 
   card = await open("large-spread")
   const { length } = await allIds(page)
