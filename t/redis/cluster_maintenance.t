@@ -9,7 +9,7 @@ use warnings;
 
 use Test::More;
 
-use NgxQueues::Fencing qw/node awaited is_online monitors released/;
+use NgxQueues::Fencing qw/node awaited is_online monitors released sends/;
 use NgxQueues::Idle;
 use NgxQueues::RedisCluster;
 use NgxQueues::Sender;
@@ -115,6 +115,32 @@ for my $setup ([ 'one replica, TLS', 1, tls => NgxQueues::Tls->new ], [ 'two rep
         $cluster->kill;
     };
 }
+
+subtest 'a replica that can be elected with old data' => sub {
+    $cluster = NgxQueues::RedisCluster->new(replicas => 1, config => [qw/--cluster-replica-validity-factor 0/]);
+    ($primary, my $other) = $cluster->primaries;
+
+    my ($replica, $usual) = map { $cluster->replicas_of($_) } $primary, $other;
+
+    $usual->command(qw/CONFIG SET cluster-replica-validity-factor 10/);
+    $server = node($cluster, 'queues_redis_replicas node_timeout=300s;');
+    $sender = NgxQueues::Sender->new(queue_on($server, $primary));
+
+    my $queue = queue_on($server, $other);
+
+    await_replicas(1);
+    wait_for { awaited($queue, $other) && monitors($usual) };
+    $_->kill for $replica, $usual;
+
+    sends($queue, 'with the default validity factor, an exit ends the pause');
+    $sender->stays_rejected('with 0, it does not');
+
+    $primary->command(qw/CONFIG SET repl-diskless-sync-delay 300/);
+    $replica->start;
+    $sender->stays_rejected('nor does a restart');
+    $server->finish;
+    $cluster->kill;
+};
 
 # The old primary is restarted next, and its exit is harmless only to a worker that watches it.
 

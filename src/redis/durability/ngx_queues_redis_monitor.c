@@ -28,12 +28,19 @@ typedef struct {
 
     unsigned                   identified:1;    /* and primary is set */
     unsigned                   seems_retired:1;
-    unsigned                   replied:1;       /* on this connection */
+    unsigned                   any_age:1;       /* old data is electable */
+
+    /* on this connection */
+    unsigned                   replied:1;       /* to INFO */
+    unsigned                   has_factor:1;
 } ngx_queues_redis_monitor_t;
 
 
 #define ngx_queues_redis_monitor_data(q)                                      \
     ngx_queue_data(q, ngx_queues_redis_monitor_t, queue)
+
+#define ngx_queues_redis_monitor_needs_factor(monitor)                        \
+    ((monitor)->shard->fence->monitors.may_config && !(monitor)->has_factor)
 
 
 static ngx_queues_redis_replica_t *ngx_queues_redis_monitor_replica(
@@ -49,6 +56,8 @@ static void ngx_queues_redis_monitor_destroy(
     ngx_queues_redis_monitor_t *monitor);
 static void ngx_queues_redis_monitor_ready(ngx_queues_redis_link_t *l);
 static void ngx_queues_redis_monitor_ask(ngx_queues_redis_monitor_t *monitor);
+static void ngx_queues_redis_monitor_factor_done(void *data,
+    ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_monitor_info_done(void *data,
     ngx_queues_redis_result_e rc, ngx_queues_redis_reply_t *reply);
 static void ngx_queues_redis_monitor_lost(ngx_queues_redis_link_t *l,
@@ -115,6 +124,9 @@ ngx_queues_redis_monitor_poll(ngx_queues_redis_shard_t *shard)
 
         } else if (!replica->in_service) {
             ngx_queues_redis_link_hurry(monitor->link);
+            ngx_queues_redis_monitor_ask(monitor);
+
+        } else if (ngx_queues_redis_monitor_needs_factor(monitor)) {
             ngx_queues_redis_monitor_ask(monitor);
         }
     }
@@ -345,6 +357,16 @@ ngx_queues_redis_monitor_ask(ngx_queues_redis_monitor_t *monitor)
     static ngx_str_t  info[] = {
         ngx_string("INFO"), ngx_string("replication")
     };
+    static ngx_str_t  factor[] = {
+        ngx_string("CONFIG"), ngx_string("GET"),
+        ngx_string("cluster-replica-validity-factor")
+    };
+
+    if (ngx_queues_redis_monitor_needs_factor(monitor)) {
+        (void) ngx_queues_redis_discovery_query(monitor->link, factor, 3,
+                                         ngx_queues_redis_monitor_factor_done);
+        return;
+    }
 
     if (ngx_queues_redis_discovery_query(monitor->link, info, 2,
                                          ngx_queues_redis_monitor_info_done)
@@ -352,6 +374,23 @@ ngx_queues_redis_monitor_ask(ngx_queues_redis_monitor_t *monitor)
     {
         monitor->asked = ngx_current_msec;
     }
+}
+
+
+static void
+ngx_queues_redis_monitor_factor_done(void *data, ngx_queues_redis_result_e rc,
+    ngx_queues_redis_reply_t *reply)
+{
+    ngx_queues_redis_link_t *l = data;
+    ngx_queues_redis_monitor_t *monitor = l->data;
+
+    monitor->has_factor = 1;
+
+    if (reply->nelts == 2) {
+        monitor->any_age = ngx_queues_text_is(&reply->elts[1].str, "0");
+    }
+
+    ngx_queues_redis_monitor_ask(monitor);
 }
 
 
@@ -365,7 +404,7 @@ ngx_queues_redis_monitor_info_done(void *data, ngx_queues_redis_result_e rc,
 
     uint32_t    history, primary;
     ngx_str_t   role, down;
-    ngx_uint_t  has_moved;
+    ngx_uint_t  has_moved, is_too_old;
 
     monitor->replied = 1;
 
@@ -398,8 +437,9 @@ ngx_queues_redis_monitor_info_done(void *data, ngx_queues_redis_result_e rc,
                 && ngx_queues_redis_monitor_hash(info, "\nmaster_replid2:")
                    != history;
 
-    ngx_queues_redis_monitor_record(monitor,
-                                 has_moved || ngx_queues_text_is(&down, "-1"));
+    is_too_old = ngx_queues_text_is(&down, "-1") && !monitor->any_age;
+
+    ngx_queues_redis_monitor_record(monitor, has_moved || is_too_old);
 }
 
 
@@ -413,10 +453,12 @@ ngx_queues_redis_monitor_lost(ngx_queues_redis_link_t *l, ngx_queue_t *sent,
 
     if (l->end != NGX_QUEUES_REDIS_LINK_BROKEN) {
         ngx_queues_redis_monitor_record(monitor,
-                                        l->end == NGX_QUEUES_REDIS_LINK_CLOSED);
+                                        l->end == NGX_QUEUES_REDIS_LINK_CLOSED
+                                        && !monitor->any_age);
     }
 
     monitor->replied = 0;
+    monitor->has_factor = 0;
 
     /* a service can hide its replicas for good, so the pause grows */
 

@@ -11,6 +11,9 @@
  * - It has not synced since its start.
  * - It has moved to another shard.
  *
+ * With a factor of 0, only the last applies.  The worker reads the factor once
+ * per connection, and assumes the default if CONFIG is denied.
+ *
  * Any other reply ends that state.  So does staying in service, because CLIENT
  * KILL and Redis's timeout also close connections.  A refusal, a reset or a
  * timeout proves nothing: a firewall causes those while the replica lives.
@@ -26,6 +29,7 @@
 typedef struct {
     ngx_queue_t  queue;
     uint32_t     history;       /* a hash of the primary's replication id */
+    ngx_uint_t   may_config;    /* the inspection sets it, from the ACL */
 } ngx_queues_redis_monitors_t;
 
 
