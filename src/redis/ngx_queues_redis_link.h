@@ -181,6 +181,7 @@ struct ngx_queues_redis_link_s {
     ngx_uint_t                        silence;      /* shard checks since */
     ngx_msec_t                        upload_timeout;
     ngx_msec_t                        widened;      /* the last padding */
+    ngx_msec_t                        widen_trip;   /* until its reply */
     ngx_msec_t                        widen_pause;  /* until the next */
 
     ngx_log_t                         log;

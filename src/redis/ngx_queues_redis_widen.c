@@ -95,10 +95,15 @@ ngx_queues_redis_widen_done(void *data, ngx_queues_redis_result_e rc,
 {
     ngx_queues_redis_link_t *l = data;
 
-    ngx_msec_t  round_trip;
+    ngx_msec_t  round_trip, shorter;
 
     round_trip = reply ? ngx_current_msec - l->widened : 0;
 
+    /* a slow network delays every padding, and a stall only one */
+
+    shorter = ngx_min(round_trip, l->widen_trip);
+
+    l->widen_trip = round_trip;
     l->widen_pause = ngx_max(NGX_QUEUES_REDIS_WIDEN_PAUSE,
-                             NGX_QUEUES_REDIS_WIDEN_ROUND_TRIPS * round_trip);
+                             NGX_QUEUES_REDIS_WIDEN_ROUND_TRIPS * shorter);
 }

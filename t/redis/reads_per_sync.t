@@ -17,6 +17,7 @@ use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
 use NgxQueues::RedisServer;
 use NgxQueues::Shards qw/queue_on send_status/;
+use NgxQueues::SlowLink;
 use NgxQueues::SlowSync;
 use NgxQueues::Tls;
 use NgxQueues::Wait;
@@ -93,6 +94,32 @@ subtest 'one Redis' => sub {
     burst($queue) for 1 .. 4;
     cmp_ok($redis->calls('spublish'), '<=', 1.1 + time - $start, 'at most once a second');
     ok(wait_for(sub { burst($queue); $redis->calls('spublish') > 1 }, 30), 'and again while they go on');
+    $server->finish;
+};
+
+subtest 'a padding that meets a stall' => sub {
+    my $redis = redis(port => 1);
+    my $link = NgxQueues::SlowLink->new(to => $redis->port, rate => 1e9);
+    my $server = do { local @$redis{qw/socket port/} = (undef, $link->port); node($redis, $TIMEOUT) };
+    my $queue = NgxQueues::Queue->new($server);
+    my @requests;
+
+    $link->call(set => hold => 'ngxq:round');
+    $disks->every(10);
+    wait_for {
+        @requests = map { start_send($queue, $LARGE) } 1 .. 30 if !grep { !$_->answered } @requests;
+        $redis->calls('spublish')
+    } 30 or die "there is no padding\n";
+
+    my $stalled = time;
+
+    sleep 4;
+    $link->call(set => hold => '');
+    statuses($queue, @requests);
+
+    # Ten of its round trips would take 40 s.
+    burst($queue) while $redis->calls('spublish') < 2 && time < $stalled + 35;
+    cmp_ok($redis->calls('spublish'), '>', 1, 'does not delay the next one');
     $server->finish;
 };
 
