@@ -10,11 +10,12 @@ use Test::More;
 use Time::HiRes 'sleep';
 
 use NgxQueues::Fencing qw/node awaited/;
+use NgxQueues::Findings 'findings';
 use NgxQueues::Queue;
 use NgxQueues::RedisCluster;
 use NgxQueues::RedisSentinel;
 use NgxQueues::RedisServer;
-use NgxQueues::Shards qw/queue_on/;
+use NgxQueues::Shards qw/queue_on start_send/;
 use NgxQueues::SlowSync;
 use NgxQueues::Wait;
 
@@ -110,6 +111,25 @@ subtest 'Sentinel' => sub {
         $replica->$repair;
     }
 
+    $server->finish;
+};
+
+subtest 'the primary is fenced during a wait' => sub {
+    my $redis = NgxQueues::RedisSentinel->new;
+    my $primary = $redis->primary;
+    my ($replica) = $redis->replicas_of($primary);
+    my $server = node($redis, 'queues_redis_timeout 15s;');
+    my $queue = NgxQueues::Queue->new($server);
+
+    counts($queue, $primary);
+    $_->kill for $redis->sentinels, $replica;
+
+    my ($response) = $queue->client->wait_all([ start_send($queue, 'x') ], 30);
+
+    like("$response->{status} $response->{json}{message}", qr/^503 .* primary may have been replaced/,
+         'the send gets that cause');
+    unlike(join(' ', map { $_->{message} } findings($server, 'replica_lag')), qr/did not confirm a send/,
+           'and no replica is blamed');
     $server->finish;
 };
 

@@ -21,6 +21,8 @@ static void ngx_queues_redis_held_served(ngx_queues_redis_shard_t *shard);
 static void ngx_queues_redis_held_release(ngx_queues_redis_shard_t *shard,
     ngx_uint_t acks, ngx_queues_redis_listing_t *listing,
     ngx_queue_t *confirmed);
+static u_char *ngx_queues_redis_held_blame(ngx_queues_redis_shard_t *shard,
+    u_char *buf, size_t size);
 
 
 ngx_uint_t
@@ -198,19 +200,40 @@ void
 ngx_queues_redis_held_expired(ngx_queues_redis_shard_t *shard,
     ngx_queue_t *sends)
 {
-    u_char                             buf[512];
-    ngx_str_t                          name, text;
-    ngx_queue_t                       *q;
-    ngx_queues_redis_verdict_t        *verdict;
-    const ngx_queues_redis_replica_t  *slowest;
+    u_char        buf[512];
+    ngx_str_t     text;
+    ngx_queue_t  *q;
 
-    verdict = &shard->fence->verdict;
+    if (ngx_queues_redis_verdict_is_open(&shard->fence->verdict)) {
+        text.data = buf;
+        text.len = ngx_queues_redis_held_blame(shard, buf, sizeof(buf)) - buf;
 
-    /* the primary is in doubt, so no replica is to blame */
-
-    if (!ngx_queues_redis_verdict_is_open(verdict)) {
-        return;
+    } else {
+        ngx_str_set(&text,
+                    "The send was not confirmed in time, because the Redis "
+                    "primary may have been replaced. The message may be "
+                    "stored. Retry the request. If this lasts, run \"queuectl "
+                    "doctor\".");
     }
+
+    for (q = ngx_queue_head(sends); q != sends; q = ngx_queue_next(q)) {
+        ngx_queues_redis_command_explain(
+                           ngx_queue_data(q, ngx_queues_redis_command_t, queue),
+                           NGX_QUEUES_REDIS_REPLICAS, &text);
+    }
+}
+
+
+/* Reports the slowest replica, and returns the end of the text for clients. */
+
+static u_char *
+ngx_queues_redis_held_blame(ngx_queues_redis_shard_t *shard, u_char *buf,
+    size_t size)
+{
+    ngx_queues_redis_verdict_t *verdict = &shard->fence->verdict;
+
+    ngx_str_t                          name;
+    const ngx_queues_redis_replica_t  *slowest;
 
     /* with a count, the cause can be a replica that was never there */
 
@@ -222,19 +245,11 @@ ngx_queues_redis_held_expired(ngx_queues_redis_shard_t *shard,
 
     ngx_queues_redis_map.checks->wait_failed(shard, &name);
 
-    text.data = buf;
-    text.len = ngx_snprintf(buf, sizeof(buf),
+    return ngx_snprintf(buf, size,
                    "Too few replicas confirmed the send in time: %s%V is "
                    "behind or down. The message may be stored. Retry the "
                    "request. Restore the replica, or set "
                    "\"queues_redis_replicas off;\" in nginx.conf if a failover "
                    "may lose messages.",
-                   name.len ? "replica " : "a replica", &name)
-               - buf;
-
-    for (q = ngx_queue_head(sends); q != sends; q = ngx_queue_next(q)) {
-        ngx_queues_redis_command_explain(
-                           ngx_queue_data(q, ngx_queues_redis_command_t, queue),
-                           NGX_QUEUES_REDIS_REPLICAS, &text);
-    }
+                   name.len ? "replica " : "a replica", &name);
 }
