@@ -241,14 +241,14 @@ ngx_queues_redis_cluster_assign(int64_t first, int64_t last,
 }
 
 
-/* "MOVED SLOT HOST:PORT"; an IPv6 address has no brackets */
-
 void
 ngx_queues_redis_cluster_expire(void)
 {
     ngx_queues_redis_cluster.stale = 1;
 }
 
+
+/* "MOVED SLOT HOST:PORT"; an IPv6 address has no brackets */
 
 void
 ngx_queues_redis_cluster_moved(ngx_queues_redis_link_t *l, ngx_str_t *error)
