@@ -7,6 +7,7 @@
 use strict;
 use warnings;
 
+use List::Util qw/max sum0/;
 use Test::More;
 
 use NgxQueues::Idle;
@@ -74,6 +75,23 @@ sub whole {
     cmp_ok($t->stored, '>', 20, "$name: of " . $t->stored . ' messages');
 }
 
+# A worker may repeat a line every second, and a busy machine takes more seconds.
+# So each worker's line counts as often as in the second that has most of it.
+
+sub count_lines {
+    my (@lines) = @_;
+
+    my %counts;
+
+    for my $line (@lines) {
+        my ($time, $text) = split / \[error\] /, $line, 2;
+
+        $counts{$text}{$time}++;
+    }
+
+    return sum0 map { max values %$_ } values %counts;
+}
+
 # hand over, there and back; FAILOVER loses nothing, so nothing may be lost
 
 for my $turn (1, 2) {
@@ -134,7 +152,7 @@ my @lines = grep { /while talking to Redis/ } @errors;
 
 cmp_ok(@errors - @lines, '<=', 12, 'the checks of Redis say little') or diag(join "\n", @errors);
 
-cmp_ok(scalar(@lines), '<', 40, 'the links say little: ' . @lines . ' lines')
+cmp_ok(count_lines(@lines), '<', 30, 'the links say little: ' . count_lines(@lines) . ' lines')
     or diag(join "\n", @lines);
 like($s->error_log, qr/read-only replica/, 'and why');
 
@@ -197,10 +215,11 @@ $t->run(0.5);
 
 # The periodic inspection reports the tiny maxmemory only if it falls in this time.
 
-my $lines = grep { !/Redis request failed|\(check "/ && /\[error\]/ }
+@lines = grep { !/Redis request failed|\(check "/ && /\[error\]/ }
     split /\n/, substr $s->error_log, $length;
 
-cmp_ok($lines, '<', 20, "what the links say of it: $lines lines");
+cmp_ok(count_lines(@lines), '<', 20, 'what the links say of it: ' . count_lines(@lines) . ' lines')
+    or diag(join "\n", @lines);
 
 my $stored = $t->stored;
 
