@@ -118,6 +118,22 @@ for my $nodes ([$release, $current], [$current, $release]) {
     is($queue->counts, '2 0 0', "a second group's repeat of an id is stored once");
 }
 
+subtest "a second group's retry after the first group's window" => sub {
+    my $queue = NgxQueues::Queue->new($release, %fair, deduplicationWindowSeconds => 600);
+    my $hash = $queue->key =~ s/:h:/:w:/r . ':1';
+    my @jobs = map { +{ body => 'x', groupId => $_, deduplicationId => 'd' } } qw/first second/;
+
+    $queue->send({ at => $current->client }, $jobs[0]);
+
+    # Other checks need Redis's real clock.
+    $queue->redis->call('HSET', $hash, 'dd', $queue->redis->call('HGET', $hash, 'dd') =~ s/\d+$/$& - 300_000/er);
+
+    my ($id) = $queue->send({ at => $current->client }, $jobs[1]);
+
+    expect($client->request(PATCH => $queue->path, { deduplicationWindowSeconds => 290 }), 200);
+    is(($queue->send({ at => $release->client }, $jobs[1]))[0], $id, 'the release finds its job');
+};
+
 for my $nodes ([$release, $current], [$current, $release]) {
     my $queue = queue();
     my $poll = $queue->park(at => $nodes->[0]->client);

@@ -87,7 +87,7 @@ for my $form (['o/p', 'plain'], ['o/compress', 'record'], ['o/disk', 'reference'
         my ($title, $settings, $fields) = @$kind;
 
         subtest "$name: the same $title" => sub {
-            for my $case (['acme globex acme globex initech', '1 2 =1 =2 3'], ['acme - 5 globex', '1 =1 =1 2'],
+            for my $case (['acme globex acme globex initech', '1 2 =1 =2 3'], ['acme globex - 5', '1 2 =2 =2'],
                           ['- acme globex', '1 =1 =1'], ['5 acme 7 globex', '1 =1 =1 =1'])
             {
                 my ($senders, $expected) = @$case;
@@ -155,9 +155,9 @@ subtest 'each group has its own window' => sub {
     $server->redis->advance($WINDOW * 2 / 3);
     is(in_turn($queue, with_id('globex')), 2, 'a later one');
     $server->redis->advance($WINDOW * 2 / 3);
-    is(in_turn($queue, with_id(qw/globex - globex acme/)), '=2 3 =2 =3', "its record outlasts the first group's");
+    is(in_turn($queue, with_id(qw/globex - globex acme/)), '=2 =2 =2 3', "its record outlasts the first group's");
     $server->redis->advance($WINDOW * 2 / 3);
-    is(in_turn($queue, with_id('globex')), '=3', 'and then expires');
+    is(in_turn($queue, with_id(qw/globex acme/)), '4 =3', 'and then expires');
 };
 
 subtest 'after fair groups have ended' => sub {
@@ -165,36 +165,38 @@ subtest 'after fair groups have ended' => sub {
 
     in_turn($queue, with_id(qw/acme globex/));
     expect($server->client->request(PATCH => $queue->path, { fairGroups => \0 }), 200);
-    is(in_turn($queue, with_id(qw/globex acme - initech/)), '=2 =1 =1 400 messages[0].groupId', 'a retry finds its own job');
+    is(in_turn($queue, with_id(qw/globex acme - initech/)), '=2 =1 =2 400 messages[0].groupId', 'a retry finds its own job');
 };
 
 subtest 'random sends' => sub {
     my $queue = queue();
-    my ($now, $count, %stored, @got, @expected) = (0, 0);
+    my ($now, $count, @stored, @got, @expected) = (0, 0);
 
     for (1 .. 150) {
-        my @sends = map { [(qw/acme globex initech/)[rand 3], 'id' . int rand 4] } 0 .. rand 4;
+        my @sends = map { [(qw/acme globex initech -/)[rand 3.3], 'id' . int rand 4] } 0 .. rand 4;
         my $seconds = 70 * int rand 3;
 
         push @got, in_batch($queue, map { job($_->[0], body => 'x', deduplicationId => $_->[1]) } @sends);
+        @stored = grep { $now - $_->{time} < $WINDOW } @stored;
         push @expected, join ' ', map {
-            my $earlier = $stored{"@$_"};
+            my ($group, $id) = @$_;
+            my $earlier = first { $_->{id} eq $id && ($_->{group} eq $group || "$_->{group}$group" =~ /-/) } @stored;
 
-            $earlier && $now - $earlier->{time} < $WINDOW ? "=$earlier->{number}"
-                : ($stored{"@$_"} = { time => $now, number => ++$count })->{number};
+            unshift @stored, { id => $id, group => $group, time => $now, number => ++$count } if !$earlier;
+            $earlier ? "=$earlier->{number}" : $count;
         } @sends;
 
         $now += $seconds;
         $server->redis->advance($seconds) if $seconds;
     }
 
-    is_deeply(\@got, \@expected, 'every group is deduplicated as if it were alone');
+    is_deeply(\@got, \@expected, 'every group is deduplicated as if it were alone, and no group matches the latest');
 };
 
 subtest 'an inbox' => sub {
     %numbers = ();
     is(describe(map { expect($server->client->post("/hook?id=d&group=$_", 'event'), 202) } qw/acme globex globex/, ''),
-       '1 2 =2 =1', 'has the same rule');
+       '1 2 =2 =2', 'has the same rule');
 };
 
 subtest 'SQS' => sub {

@@ -56,6 +56,12 @@ sub late {
     return map { replay(request($body, $_)) } @ages;
 }
 
+sub grouped_request {
+    my ($group, $age) = @_;
+
+    return { %{ request('x', $age) }, id => 'd', attributes => qq({"ezgh.groupId":"$group"}) };
+}
+
 for_each_kind 'requests an hour apart' => sub {
     is($target->run(late(on => 4 * $HOUR), late(off => 3 * $HOUR), late(on => 2 * $HOUR)),
        'stored stored stored', 'are replayed in one call');
@@ -87,6 +93,18 @@ for_each_kind 'a late replay after a newer request' => sub {
     is($target->run(request('a'), late(a => $HOUR)), 'stored stored', 'both are stored');
     is($target->run(request('a')), 'duplicate', 'the newer one keeps its window');
     is($target->run_without_ticket(request('a')), 'duplicate', 'also without a ticket');
+};
+
+subtest 'groups share an id' => sub {
+    $target = NgxQueues::Tickets->new(send_standard => dd => $WINDOW, fg => 1);
+
+    my $send = sub { return join ' ', map { $target->run(replay(grouped_request(@$_))) } @_ };
+
+    is($send->(['acme', 0]), 'stored', 'the first group');
+    advance($WINDOW + 10);
+    is($send->(['globex', 0], ['acme', 20]), 'stored duplicate', 'its late retry follows another group');
+    is($send->(['initech', $HOUR], ['initech', $HOUR - 10]), 'stored duplicate', 'so do two late requests');
+    is($send->(['globex', 0], ['acme', 0], ['globex', 0]), 'duplicate stored duplicate', 'that group keeps its window');
 };
 
 # Queues change their hash every 5 minutes, and logs every 15.

@@ -9,6 +9,7 @@ package NgxQueues::Tickets;
 #
 # A request's fields are id (for deduplication), page, slot, serial and arrived (ms). "argument"
 # replaces the text of its ticket. Without an id, only content_deduplication finds duplicates.
+# send_standard also takes attributes, as JSON.
 
 use strict;
 use warnings;
@@ -75,7 +76,7 @@ sub arguments {
            log_group(1, 'p', 0, [[$id // $token], '', $body]) if $function eq 'log_push';
 
     my %rows = (send_with => [$body],
-                send_standard => [{ keys => [$id ? "d$id" : ()] }, $body, ''],
+                send_standard => [{ keys => [$id ? "d$id" : ()] }, $body, $request->{attributes} // ''],
                 send_fifo => ['g', $id ? "d$id" : 'k' . sha256_hex($body) . $token, $body, '']);
 
     return NgxQueues::Manifest::send_arguments($function, "q$target->{id}", length $body,
