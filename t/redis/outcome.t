@@ -77,6 +77,18 @@ subtest 'a request has changed something, or may have' => sub {
     $site->finish(allow => [qr/function failed in Redis/]);
 };
 
+subtest 'an application has had the request first' => sub {
+    my $site = site(safe_redis(), server => <<"END");
+location = $JOBS/messages { proxy_pass http://127.0.0.1:%%PORT%%/app; proxy_intercept_errors on; error_page 504 = \@api; }
+location = /app { return 504; }
+location \@api { queues_api; }
+END
+
+    $site->redis->command(qw/CONFIG SET maxmemory 1/);
+    is(outcome($site->client->post("$JOBS/messages", { body => 'x' })), '503 uncertain', 'which may have handled it');
+    $site->finish;
+};
+
 subtest 'the primary is demoted while a send waits for its replica' => sub {
     my $redis = safe_redis();
     my $replica = NgxQueues::RedisServer->new(port => 1, replica_of => $redis);
