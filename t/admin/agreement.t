@@ -11,6 +11,7 @@ use Test::More;
 use NgxQueues::Cli;
 use NgxQueues::Client;
 use NgxQueues::Filler 'random_text';
+use NgxQueues::History 'next_minute';
 use NgxQueues::Process qw/free_port slurp spawn spurt temp_dir/;
 use NgxQueues::Pubsub;
 use NgxQueues::Queue;
@@ -154,7 +155,9 @@ webhook('/fine') for 1 .. 10;
 $failing->send(('x') x 5);
 $failing->fail(7200, 'declined', $failing->receive(maxMessages => 5));
 webhook('/inbox', 'outdated') for 1 .. 3;
-$large->post('/messages', { messages => [ { body => random_text(20_000) } ] }) for 1 .. 100;
+
+# Visible messages would raise no_workers after two samples of the history.
+$large->post('/messages', { body => random_text(20_000), delaySeconds => 7200 }) for 1 .. 100;
 spurt("$dir/broken", '');
 $client->post($pushed, { messages => [ { body => 'x' } ] });
 
@@ -183,7 +186,8 @@ all_report('the faults',
              'p stopped no_workers', 'p failing jobs_failing' ], 'tiny - QueuesProjectMemoryHigh');
 like($cli->run('doctor')->{out}, qr{^error: project_full\n  "o/tiny"}m, 'doctor names the project');
 
-$server->redis->advance(600);
+# The first sample after a gap has no point, so it must precede the successful jobs.
+next_minute($server, $failing, 600);
 unlink "$dir/broken";
 webhook('/inbox', 'right');
 

@@ -74,6 +74,10 @@ sub sample_opens {
     }
 
     $node->start;
+
+    # This field exists for 30 seconds after a receive, and the servers can take longer to start.
+    delete $_->{rateLimited} for map { ref eq 'HASH' ? @{ $_->{queues} // [] } : () } values %{ $notes->{views} };
+
     $site->load($notes);
     $site->check_views($name, $NOT_STORED);
     $site->check($name);
