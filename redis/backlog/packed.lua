@@ -21,6 +21,15 @@ local function skip_header(body)
 end
 
 
+-- Returns a packed body with a further field at the end of its clear header.
+function Packed.with_field(body, field)
+    local after = skip_header(body)
+
+    return (after > 2 and body:sub(1, after - 2) .. ',' or body:sub(1, 1) .. '[')
+           .. field .. ']' .. body:sub(after)
+end
+
+
 -- The bytes that a body has once it is unpacked, including packed attributes.
 function Packed.size(body)
     local first = byte(body)

@@ -6,6 +6,7 @@ local Count, Entry = require('queue.count'), require('queue.entry')
 local Key, KeyIndex = require('queue.key'), require('keyed.index')
 local Message, MessageId = require('queue.message'), require('queue.message_id')
 local Records, Scan = require('queue.records'), require('queue.scan')
+local Redriven = require('keyed.redriven')
 local call = redis.call
 
 local DELETED, NOT_FOUND = '+', '-'
@@ -42,17 +43,18 @@ end)
 
 -- key_delete: deletes the unreceived messages of distinct keys.
 -- remaining counts the visible messages.  An outcome has "+" if a message was deleted,
--- and then the UUID of the key's newest received message, if one is in the queue.  With
--- neither, it is "-".
+-- and then the UUID of the key's newest received or redriven message, if one is in the
+-- queue.  With neither, it is "-".
 -- Errors: NOQUEUE, ISFIFO.
--- Cost: O(keys * log delayed), and up to 100 lookups per key.
+-- Cost: O(keys * log delayed), and up to 200 lookups per key.
 KeyedCalls.key_delete = in_standard_queue(function(queue, args)
     local reply, ids, freed_keys = {}, {}, {}
 
     for index, id in ipairs(KeyIndex.read(queue, args.keys)) do
         local is_unreceived, is_stored = KeyIndex.is_unreceived(queue, id)
         local received = is_stored and not is_unreceived and id
-                         or KeyIndex.newest_earlier(queue, args.keys[index])
+                         or KeyIndex.newest(queue, KeyIndex.read_earlier(queue, args.keys[index]))
+                         or select(2, Redriven.find(queue, args.keys[index]))
         local uuid = received and MessageId.message_uuid(Entry.origin(queue, received))
 
         ids[#ids + 1] = is_unreceived and id or nil

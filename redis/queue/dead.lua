@@ -85,9 +85,9 @@ end
 -- retention is removed, unless the queue dead-letters at expiry.
 -- way is which way they go (redis/queue/totals.lua).  For dead letters,
 -- note(id, size) returns the origin's suffix, the reason and whether SQS
--- received it last.
+-- received it last.  put, if given, replaces Append.put().
 -- Returns how many ids it came through, and how many messages it moved.
-function Dead.move(p, to, ids, now, way, note)
+function Dead.move(p, to, ids, now, way, note, put)
     local n, moved, removed = 0, 0, 0
 
     Dead.can_move(p, to)
@@ -111,10 +111,10 @@ function Dead.move(p, to, ids, now, way, note)
                 state = Finished.DEAD_LETTERED
             end
 
-            local new_id = Append.put(to, entry[2][2],
-                                      Reason.with_reason(fields.a or '', reason),
-                                      Entry.origin(p, id, fields.o) .. suffix,
-                                      way == 'dl')
+            local new_id = (put or Append.put)(to, entry[2][2],
+                                               Reason.with_reason(fields.a or '', reason),
+                                               Entry.origin(p, id, fields.o) .. suffix,
+                                               way == 'dl')
 
             if via_sqs then
                 History.record_dead_letter(p, id, to, new_id)

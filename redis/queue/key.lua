@@ -6,8 +6,8 @@
 --     m     stream: undelayed and moved messages.  The fields are b, the body,
 --           and optionally a, the attributes (both raw JSON), and o, the origin
 --           (queue/dead.lua).
---     z     stream: delayed and grouped messages.  It is separate, so that the
---           cursor cur never skips them.
+--     z     stream: delayed, grouped and keyed messages.  It is separate, so that
+--           the cursor cur never skips them.
 --     y     sorted set: unreceived id of z → the end of its delay, or minus its
 --           group's number
 --     e     hash: batch token → "receive-time id id ..."

@@ -26,7 +26,7 @@ local Redrive, Entry = require('queue.redrive'), require('queue.entry')
 local Scan, Totals = require('queue.scan'), require('queue.totals')
 local Overrun, Summary = require('queue.overrun'), require('queue.summary')
 local Finished = require('queue.finished')
-local Progress = require('queue.progress')
+local Progress, Redriven = require('queue.progress'), require('keyed.redriven')
 local Arguments, Expiry = require('lib.arguments'), require('queue.expiry')
 local call, find, match = redis.call, string.find, string.match
 local concat, floor, max = table.concat, math.floor, math.max
@@ -221,7 +221,7 @@ end
 
 
 function standard.move(scan, message, destination)
-    Dead.move(scan.plan, destination, { message.id }, scan.now, 'rd')
+    Dead.move(scan.plan, destination, { message.id }, scan.now, 'rd', nil, Redriven.put)
 end
 
 

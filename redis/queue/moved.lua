@@ -100,7 +100,7 @@ function Moved.set_last_found(plan, id)
 end
 
 
--- Records that a moved message has entered the delayed stream, to join its group.
+-- Records that a moved message has entered the delayed stream, for its group or job key.
 -- is_first says that the stream was empty before.
 function Moved.record_grouped(plan, id, is_first)
     local after = not is_first and Moved.grouped_range(plan)

@@ -11,6 +11,7 @@ local Report, Count = require('lib.report'), require('queue.count')
 local Dead, Keys = require('queue.dead'), require('queue.keys')
 local Limits, Records = require('queue.limits'), require('queue.records')
 local Groups, Totals = require('groups.groups'), require('queue.totals')
+local Redriven = require('keyed.redriven')
 local call, match = redis.call, string.match
 local table_remove, max, min = table.remove, math.max, math.min
 
@@ -90,7 +91,7 @@ local function move_all(v, p, list, to_of, now, stay)
     end
 
     for _, to in ipairs(order) do
-        local n, moved = Dead.move(p, to, by[to], now, 'rd')
+        local n, moved = Dead.move(p, to, by[to], now, 'rd', nil, Redriven.put)
 
         v.moved = v.moved + moved
 

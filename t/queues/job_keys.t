@@ -266,7 +266,7 @@ subtest 'groups, long polls, dead letters and SQS' => sub {
     is(bodies($queue->drain), '', 'which is at its limit');
     $queue->fail(0, 'no', $running);
     $dead->post('/redrive', {});
-    is(bodies(by_key($queue)), 'c', 'a redrive does not restore the key');
+    is(bodies(by_key($queue)), 'c', 'a redriven job does not take the key');
     is(cancel($queue, 'k')->{deleted} . ' ' . bodies($queue->drain), '1 a', 'and stays');
 
     $queue = queue();
@@ -301,6 +301,42 @@ for my $project (qw/p compress disk/) {
            'replaced duplicate', 'and restores one that is free');
         is($shown->(by_key($queue)), 'e:ezgh.key', 'a get unpacks the message');
         is(scalar files("$dir/o/disk"), 2, 'a duplicate writes no file') if $project eq 'disk';
+    };
+}
+
+for my $case (['o/p', 0], ['o/p', 1], ['o/compress', 0], ['o/disk', 1]) {
+    my ($project, $is_fair) = @$case;
+
+    subtest "redriven jobs count as retrying: $project" . ($is_fair ? ', in a group' : '') => sub {
+        my $dead = queue(project => $project);
+        my $queue = queue(project => $project, fairGroups => \$is_fair,
+                          redrivePolicy => { deadLetterQueueId => $dead->name, maxReceiveCount => 5 });
+        my ($body, $key) = ('x' x 3000, qq{k",]\\});
+        my @fields = (key => $key, $is_fair ? (groupId => 'g') : ());
+        my $unique = job($body, ifExists => 'keepUnfinished', @fields);
+        my $holder = sub { return join ' ', map { $_->{duplicate} ? $_->{messageId} : 'none' } sent($queue, $unique) };
+        my @ids;
+
+        for (1, 2) {
+            push @ids, $queue->send($unique);
+            $queue->dead_letter('no', $queue->receive);
+        }
+
+        $dead->post('/redrive', $_) for { messageIds => [$ids[0]] }, {};
+        is($holder->() . ' ' . $queue->counts, "$ids[1] 2 0 0", 'keepUnfinished keeps the last');
+        is($queue->get("/messages/$ids[0]")->{json}{body}, $body, 'each keeps its id');
+        is(marks(map { sent($queue, $_) } keep('a', @fields), job('b', @fields)), 'new replaced', 'the others add a job');
+        is_deeply([@{ cancel($queue, $key) }{qw/deleted failed/}],
+                  [1, [{ key => $key, error => 'message_already_received', messageId => $ids[1] }]], 'a cancel names it');
+
+        my %running = map { $_->{messageId} => $_ } $queue->drain;
+
+        is($running{ $ids[1] }{body} . $holder->(), $body . $ids[1], 'it runs');
+        $queue->ack($running{ $ids[1] });
+        $queue->fail(60, 'no', $running{ $ids[0] });
+        is($holder->(), $ids[0], 'the other retries');
+        $queue->post('/messages/delete', { messageIds => [$ids[0]] });
+        is($holder->(), 'none', 'then the key is free');
     };
 }
 

@@ -45,9 +45,10 @@ my ($retention, $delay_of_policy, $failed_attempts, %streaks, @log);
 # A rate limit adds $RATE tokens per step, up to $BURST.  $tokens is undefined without it.
 my ($RATE, $BURST, $tokens, $is_paused) = (10, 15);
 
-# The latest message of each job key, and how often each outcome of a keyed send occurred.
+# The latest message of each job key, the key of each body since the last purge, and how often
+# each outcome of a keyed send occurred.
 my @KEYS = qw/k1 k2 k3 k4/;
-my (%latest, %outcomes);
+my (%latest, %key_of, %outcomes);
 
 # By body: the id of its send, and its record.
 my (@groups, $finished_retention, %sent_as, %records);
@@ -141,7 +142,7 @@ sub check_records {
     return;
 }
 
-# A redriven message is a new hash, so it does not get its key back.
+# A redriven message is a new hash, so it is not its key's latest.
 
 sub unfinished_of {
     my $message = $latest{ $_[0] } // return;
@@ -161,12 +162,14 @@ sub store_keyed {
 
     return 'duplicate' if $holder && $if_exists =~ /[ku]/;
     return 'duplicate of a received job' if $if_exists eq 'u' && unfinished_of($key);
+    return 'duplicate of a redriven job'
+        if $if_exists eq 'u' && grep { $_->{is_redriven} && ($key_of{ $_->{body} } // '') eq $key } all_messages();
 
     store($delay, $body);
 
     return 'new' if !$key || $holder && $if_exists eq 'i';
 
-    $latest{$key} = $messages{$body};
+    ($latest{$key}, $key_of{$body}) = ($messages{$body}, $key);
 
     return 'new' if !$holder;
 
@@ -462,7 +465,8 @@ my %steps = (
         my ($moved) = moved($dead_letters);
 
         die "$moved redriven instead of " . @dead . "\n" if $moved != @dead;
-        store(0, splice @dead);
+        store(0, @dead);
+        $_->{is_redriven} = 1 for @messages{ splice @dead };
     },
     limit => sub {
         return if !$limit;
@@ -489,7 +493,7 @@ my %steps = (
     },
     purge => sub {
         f('queue_purge', "q$queue");
-        ($failed_attempts, $order, %messages, %records) = (0, NgxQueues::GroupOrder->new);
+        ($failed_attempts, $order, %messages, %records, %key_of) = (0, NgxQueues::GroupOrder->new);
         advance(0.002);         # new ids start after the last one's millisecond
     },
 );
@@ -538,7 +542,7 @@ sub history {
     $clock->set(0);
     $r->call('FLUSHALL');
     ($now, $serial, $failed_attempts, $limit) = (0, 0, 0, pick(0, 0, 1, 2, 5));
-    ($order, %messages, @dead, %streaks, %latest, %records, @log) = (NgxQueues::GroupOrder->new);
+    ($order, %messages, @dead, %streaks, %latest, %key_of, %records, @log) = (NgxQueues::GroupOrder->new);
     @groups = @{ pick(\@TENANTS, \@TENANTS, [@TENANTS, @LEVELS], [qw/_ _/, @LEVELS]) };
     $finished_retention = pick(0, 1000, 100_000);
     $delay_of_policy = pick(0, $POLICY_DELAY);

@@ -95,6 +95,30 @@ subtest 'received jobs that have lost their key' => sub {
     is($earlier->(), undef, 'until that has finished');
 };
 
+subtest 'redriven jobs' => sub {
+    my $dead = create('letters');
+
+    $queue = create('redriven', dlq => $dead, mrc => 1);
+
+    for (1, 2) {
+        send_by('send_standard', "q$queue", 0, { job_keys => "uk\n" }, 'x', '{"ezgh.key":"k"}');
+        receive_from($queue, 1, 60);
+        five_minutes();
+    }
+
+    replace($queue, 0, 1 .. 9);
+    settle($queue, undef, receive_from($queue, 9));
+    is(f('redrive', "q$dead", '', 10, 0)->[0], 2, 'two of one key');
+    five_minutes();
+    is(entries($queue), 1, 'a cleanup keeps their record while they wait');
+    is(length f('key_delete', "q$queue", 'k')->[1], 36, 'so a cancel names one');
+    sound('consistent');
+    replace($queue, 3000, 'other');
+    settle($queue, undef, receive_from($queue, 2));
+    five_minutes();
+    is("@{ $r->call('HKEYS', key('jk', $queue, 1)) }", 'other', 'until they have finished');
+};
+
 subtest 'the place of a replacement' => sub {
     my $undo = sub { f('undo', $queue, 1, @{$_}{qw/token id/}) for receive_from($queue, 1) };
 

@@ -63,6 +63,15 @@ sub send_to {
     return @ids;
 }
 
+sub keyed_row_of {
+    my ($body, $line) = @_;
+
+    my ($stored, $attributes) = row_of($body);
+
+    return ($stored, $attributes) if $packs || $line !~ /\A.(.+)/;
+    return ($stored, qq({"ezgh.key":"$1") . ($attributes ? $attributes =~ s/\A\{/,/r : '}'));
+}
+
 # Sends pairs of a body and its line of the option job_keys. Returns the reply's words.
 
 sub send_keyed {
@@ -70,7 +79,7 @@ sub send_keyed {
 
     my %options = (job_keys => join('', map { "$_->[1]\n" } @pairs), delays => [($delay) x @pairs],
                    priority_option(map { $_->[0] } @pairs));
-    my $reply = send_by('send_standard', "q$queue", 0, \%options, map { row_of($_->[0]) } @pairs);
+    my $reply = send_by('send_standard', "q$queue", 0, \%options, map { keyed_row_of(@$_) } @pairs);
 
     die "send: $reply\n" if ref $reply;
 

@@ -115,6 +115,22 @@ scenario 'job-keys', since => '0.5.0', store => sub {
     is($queue->ack(@{ $note->{held} }), 'ok', 'and its handle acknowledges');
 };
 
+scenario 'redriven-job-key', since => '0.13.0', store => sub {
+    my $dead = queue();
+    my $queue = queue(redrivePolicy => { deadLetterQueueId => $dead->name, maxReceiveCount => 5 });
+    my ($id) = $queue->send({ body => 'redriven', key => 'k' });
+
+    $queue->dead_letter('declined', $queue->receive);
+    expect($dead->post('/redrive', {}), 200);
+
+    return { queue => $queue, id => $id };
+}, check => sub {
+    my ($queue, $id) = @{ $_[0] }{qw/queue id/};
+
+    is(($queue->send({ body => 'dropped', key => 'k', ifExists => 'keepUnfinished' }))[0], $id, 'the key keeps its job');
+    is(bodies($queue->drain), 'redriven', 'which is delivered');
+};
+
 scenario 'job-key-taken-from-a-retry', since => '0.5.0', store => sub {
     my $queue = queue();
 
