@@ -203,13 +203,21 @@ count_loaded_keys() {
 }
 
 verify_switch() {
-    [ "$(count_loaded_keys)" != "$snapshot_keys" ] || return 0
+    local fault
+
+    if [[ $redis_reply == *$'\nrole:slave'* ]]; then
+        fault='has started as a replica, because another server has taken over; restore the primary.'
+    elif [ "$(count_loaded_keys)" != "$snapshot_keys" ]; then
+        fault="has loaded $(count_loaded_keys) keys instead of the snapshot's $snapshot_keys; see its log."
+    else
+        return 0
+    fi
 
     # Otherwise a repeat would finish this restore.
     forget_switch
 
     changes='The restore has failed, and Redis runs without the snapshot. A repeat replaces its data again.'
-    die "$redis_unit has loaded $(count_loaded_keys) keys instead of the snapshot's $snapshot_keys; see its log."
+    die "$redis_unit $fault"
 }
 
 forget_switch() {

@@ -119,6 +119,16 @@ is_healthy() {
     done
 }
 
+# Whether the failover from server N has ended
+
+has_replaced() {
+    local n
+
+    for n in 1 2 3; do
+        [[ $(sentinel $n master queues) == *$'\nip\n127.0.0.'[^$1]$'\n'*$'flags\nmaster\n'* ]] || return
+    done
+}
+
 is_subjectively_down() { [[ $(sentinel 1 master queues) == *s_down* ]]; }
 is_objectively_down() { [[ $(sentinel 1 master queues) == *o_down* ]]; }
 
@@ -170,7 +180,7 @@ attempt_failover() {
 # Whether every sentinel has read the INFO of both replicas
 
 knows_replicas() {
-    [ "$(for n in 1 2 3; do sentinel $n replicas queues; done | grep -A 1 -x master-link-down-time | grep -Ec '^-?[1-9]')" = 6 ]
+    [ "$(for n in 1 2 3; do sentinel $n replicas queues; done | grep -A 1 -x runid | grep -Ecx '[0-9a-f]{40}')" = 6 ]
 }
 
 # While the primary is down, Sentinel rejects an INFO that is older than 5 seconds. It
@@ -195,6 +205,15 @@ fail_over() {
     await systemctl is-active "$(unit "$1")"
     set_down_after 600000
     await is_healthy
+}
+
+# Crashes server N, which stays down, and lets the sentinels fail over.
+
+replace_primary() {
+    crash "$(unit "$1")"
+    set_down_after 2000
+    await has_replaced "$1"
+    set_down_after 600000
 }
 
 # A send that gets 503 can be stored too.

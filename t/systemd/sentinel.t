@@ -52,7 +52,7 @@ subtest 'an empty primary without a quorum' => sub {
 
     sh("sentinels stop 2 3; crash_with_empty_disk $old; notice_crash");
     like(sh($force), qr/^OK\z/m, 'the forced failover');
-    sh("await systemctl is-active \$(unit $old); sentinels start 2 3; await set_down_after 600000; await is_healthy");
+    sh("await has_logged $old 'waiting for a majority'; sentinels start 2 3; await set_down_after 600000; await is_healthy");
     is(sh('words'), 'kept last', 'loses nothing');
 };
 

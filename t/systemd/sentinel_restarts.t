@@ -1,6 +1,6 @@
 #!/usr/bin/perl
 
-# In the setup by hand, Sentinel promotes no replica that has restarted. The servers begin
+# In the setup by hand, Sentinel promotes no server that has restarted. The servers begin
 # with the drop-in of 0.12.0, and get the rule through the step of docs/upgrading.md.
 
 use strict;
@@ -37,12 +37,12 @@ END
 
 subtest 'the upgrade' => sub {
     my ($step) = slurp("$NgxQueues::Process::top/docs/upgrading.md") =~ /^\| Redis's unit runs `queues-await-failover` \|(.*)/m;
-    my ($install, $reload) = $step =~ /run `(.*?)`, add the last four lines of the \[drop-in\].* run `(.*?)`/;
+    my ($install, $reload) = $step =~ /run `(.*?)`, add the last five lines of the \[drop-in\].* run `(.*?)`/;
     my $processes = 'systemctl show -p MainPID redis-server redis-server@{2,3}';
     my $before = sh($processes);
 
     $host->write_file('drop-in.conf', $host->manual(qr/ExecStartPre/));
-    sh("$install\nfor n in 1 2 3; do tail -n 4 drop-in.conf | for_server \$n >>\$(drop_in \$n); done\n$reload");
+    sh("$install\nfor n in 1 2 3; do tail -n 5 drop-in.conf | for_server \$n >>\$(drop_in \$n); done\n$reload");
     is(sh("await is_healthy; $processes"), $before, 'restarts nothing');
 };
 
@@ -78,6 +78,34 @@ END
 
     unlike(sh("systemctl start \$(unit $primary); start_log $primary"), qr/waiting for a failover/, 'the primary does not wait');
     is(sh('await is_healthy; words'), 'kept last', 'every message arrives');
+};
+
+subtest 'a restore of an old primary' => sub {
+    my ($old) = roles();
+
+    sh("server $old --rdb dump.rdb; replace_primary $old");
+    isnt($host->run("queues-restore --yes --unit \$(unit $old) /root/dump.rdb"), 0, 'fails');
+    like($host->out, qr/has started as a replica/, 'with the cause');
+    sh('await is_healthy');
+};
+
+subtest 'a power cut after a failover, with the old primary first and the new one late' => sub {
+    my ($old) = roles();
+
+    sh("accept early; replace_primary $old; accept late");
+
+    my ($new, $replica) = grep { $_ != $old } roles();
+
+    sh(<<"END");
+crash \$(unit $new) \$(unit $replica) redis-server\@sentinel-{1,2,3}
+systemctl start --no-block \$(unit $old)
+await has_logged $old 'waiting for a'
+start_replicas $replica
+sentinels start
+await responds $old
+END
+    is(sh('attempt_failover'), 'no-good-slave', 'Sentinel does not promote the old primary');
+    is(sh("systemctl start \$(unit $new); await is_healthy; words"), 'early late last', 'every message arrives');
 };
 
 subtest 'another priority' => sub {

@@ -65,13 +65,13 @@ mkdir -p /etc/default
 for name in $(grep -o 'sbin/queues-await-[a-z]*' drop-in.conf); do install /usr/$name /usr/local/sbin/; done
 set_password sesame
 for n in 1 2 3; do create_server $n; done
-systemctl daemon-reload
+for n in 1 2 3; do start_sentinel $n; done
 start_replicas 3 2
 systemctl start $(unit 1) $(unit 2) $(unit 3)
 for n in 1 2 3; do start_log $n; done
 END
 
-    $self->sh('for n in 1 2 3; do start_sentinel $n; done; await is_healthy; configure_nginx');
+    $self->sh('await is_healthy; configure_nginx');
 
     return $logs;
 }
