@@ -87,6 +87,12 @@ redis_file_for_sentinels() {
         "queues_redis_password_file $PASSWORD_FILE;" "queues_redis_sentinel_password_file $PASSWORD_FILE;"
 }
 
+# Sentinels that were set up by hand can have the same port.
+
+has_redis_file_of_servers() {
+    nginx_uses_sentinels && grep -qsF "queues_redis_sentinel_password_file $PASSWORD_FILE;" "$NGINX_REDIS_FILE"
+}
+
 require_shared_backlog() {
     local dir=$backlog_dir
 
