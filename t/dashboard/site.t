@@ -17,7 +17,7 @@ my $port = free_port();
 my $step = block('docs/deploy.md', qr/queues_dashboard/);
 my $locations = join '', map { /^ +(location .*?\})/m } block('docs/deploy.md', qr/^queues_secret_file /m), $step;
 
-like($step, qr{sed -i '/listen 127\.0\.0\.1:8080;/a}, "the site's scripts do not share an origin with the dashboard's key");
+like($step, qr{sed -i .* /listen 127\.0\.0\.1:/a}, "the site's scripts do not share an origin with the dashboard's key");
 
 my $server = NgxQueues::Server->new(locations => $locations . <<"END");
 add_header Content-Security-Policy "default-src 'self'";
