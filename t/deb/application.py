@@ -12,6 +12,8 @@ cache = redis.Redis()
 def commit(statement, *values):
     database = sqlite3.connect("/var/lib/shop.db", timeout=60)
     with closing(database), database:
+        # By default, a power cut can undo the last commit.
+        database.execute("PRAGMA synchronous = EXTRA")
         database.execute(statement, values)
 
 

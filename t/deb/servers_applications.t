@@ -35,9 +35,6 @@ package ServersWithSite {
         for my $machine (@machines) {
             $machine->serve_site;
             $machine->copy("$top/t/deb/applications");
-
-            # In SQLite's default mode, a power cut can undo the last commit.
-            $machine->sh('sqlite3 /var/lib/shop.db "PRAGMA journal_mode = WAL"');
         }
 
         return @machines;
