@@ -150,7 +150,7 @@ subtest 'a replica is replaced' => sub {
     my $output = doctor_reports($server, '1 warn: missing_replica',
                                 'doctor reports the old one');
 
-    like($output, qr/SENTINEL RESET/, 'with the fix');
+    like($output, qr/#replace-a-server.*SENTINEL RESET/s, 'with the fix for three servers, and for others');
     $redis->reset_sentinel($_) for @sentinels;
     doctor_reports($server, 0, 'which ends the finding');
 
