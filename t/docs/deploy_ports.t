@@ -42,6 +42,10 @@ for my $directive (qw/queues_dashboard queues_metrics/) {
     is(join('', map { paste(qr/$directive/, 8080) } 1, 2), '', "$directive, pasted twice with the guide's port");
     is(slurp($conf) =~ s/:$port;\n\K.*$directive.*\n/ADDED/r, $first =~ s/:$port;\n\K/ADDED/r . $second, 'is added to the first server');
 
+    spurt($conf, ($first . $second) =~ s/^ +/\t/mgr);
+    paste(qr/$directive/, 8080);
+    like(slurp($conf), qr/$directive.*:9324;\n\}\n\z/s, 'and to no other if the file has tabs');
+
     spurt($conf, $first =~ s/listen \K127\.0\.0\.1://r . $second);
     like(paste(qr/$directive/, 8080), qr/^Not added: /, 'a public server is reported');
     unlike(slurp($conf), qr/$directive/, 'and does not get it');
