@@ -19,7 +19,7 @@ typedef struct {
 
 /*
  * Reads the resource that an update changes.  Other commands get an empty
- * response.  A key that may not read is told to add "flags", which avoid the
+ * response.  If the key may not read, the error names "flags", which avoid the
  * read.  The caller frees the response in any case.
  */
 
