@@ -124,6 +124,11 @@ function standard.search(scan, own_ids, moved_since)
         return
     end
 
+    if scan.from.phase == 0 and not Moved.narrow_grouped(plan) then
+        scan.cursor = ''
+        return
+    end
+
     search_moved(scan, moved_since)
 
     local after, last = Moved.grouped_range(plan)

@@ -118,36 +118,65 @@ function Moved.grouped_range(plan)
 end
 
 
+-- Reads a stream's range (after, last] until a moved message.  Returns the id before that,
+-- and whether there is one; nil means that another call must read on.
+local function skip_unmoved(plan, stream, after, last)
+    while not Context.spent() do
+        local entries = call('XRANGE', stream, '(' .. after, last, 'COUNT', Limits.few(plan))
+
+        if not entries[1] then
+            return after, false
+        end
+
+        for _, entry in ipairs(entries) do
+            if Lib.by_name(entry[2]).o then
+                return after, true
+            end
+
+            Context.spend(Entry.size(entry))
+            after = entry[1]
+        end
+    end
+
+    return after
+end
+
+
+-- Starts the range of grouped_range() at its first moved message.  Otherwise, every lookup
+-- would read the jobs that were scheduled between two redrives.  Returns false if another
+-- call must read on.
+function Moved.narrow_grouped(plan)
+    local stored, last = Moved.grouped_range(plan)
+
+    if not stored or Context.is_read_only then
+        return true
+    end
+
+    local after, has_moved = skip_unmoved(plan, plan.z, stored, last)
+
+    if has_moved == false then
+        call('HDEL', plan.hot, 'zm')
+
+    elseif after ~= stored then
+        call('HSET', plan.hot, 'zm', plan.gen .. ' ' .. after .. ' ' .. last)
+    end
+
+    return has_moved ~= nil
+end
+
+
 -- Returns the id up to which a standard queue holds no moved message, and
 -- whether one may follow; nil means that another call must read on.  If extend
 -- is set, it reads further entries and stores the id, so that all lookups
 -- together read each entry once.
 function Moved.unmoved_prefix(plan, extend)
     local stored = of_generation(plan, call('HGET', plan.hot, 'um')) or '0-0'
-    local last, has_moved = stored, nil
 
     if not extend or Context.is_read_only then
-        return last, true
+        return stored, true
     end
 
-    while has_moved == nil and not Context.spent() do
-        local entries = call('XRANGE', plan.m, '(' .. last, '+', 'COUNT',
-                             Limits.few(plan))
-
-        if not entries[1] then
-            has_moved = false
-        end
-
-        for _, entry in ipairs(entries) do
-            if Lib.by_name(entry[2]).o then
-                has_moved = true
-                break
-            end
-
-            Context.spend(Entry.size(entry))
-            last = entry[1]
-        end
-    end
+    local last, has_moved = skip_unmoved(plan, plan.m, stored, '+')
 
     if last ~= stored then
         call('HSET', plan.hot, 'um', plan.gen .. ' ' .. last)

@@ -119,6 +119,46 @@ subtest 'redriven jobs' => sub {
     is("@{ $r->call('HKEYS', key('jk', $queue, 1)) }", 'other', 'until they have finished');
 };
 
+subtest 'lookups skip the jobs that were scheduled between two redrives' => sub {
+    my $dead = create('between-dead');
+    my $redrive = sub {
+        send_by('send_standard', "q$queue", 0, { job_keys => "uk\n" }, 'x', '{"ezgh.key":"k"}');
+        receive_from($queue, 1, 60);
+        five_minutes();
+        f('redrive', "q$dead", '', 10, 0);
+
+        return f('key_delete', "q$queue", 'k')->[1];
+    };
+
+    # Returns the outcomes, and the number of calls.
+    my $search = sub {
+        my ($cursor, $outcomes, $has_more, $calls) = ('', '', 1, 0);
+
+        while ($has_more && $outcomes !~ /v/) {
+            ($cursor, $outcomes, $has_more) = @{ f('message_get', "q$queue", '', $cursor, @_) };
+            $calls++;
+        }
+
+        return "$outcomes $calls";
+    };
+
+    $queue = create('between', dlq => $dead, mrc => 1, ret => 86_400);
+    replace($queue, 80_000, 'first');
+
+    my $finished = $redrive->();
+
+    settle($queue, undef, receive_from($queue, 1));
+    replace($queue, 80_000, 1 .. 1200);
+
+    my $waiting = $redrive->();
+
+    like($search->($finished, $waiting), qr/^\?v [2-9]\z/, 'the first lookup reads them');
+    is($search->($finished, $waiting), '?v 1', 'the next does not');
+    settle($queue, undef, receive_from($queue, 1));
+    is($search->($finished, $waiting), '?? 1', 'nor one for finished jobs');
+    is($search->($finished, $redrive->()), '?v 1', 'a later redrive is found');
+};
+
 subtest 'the place of a replacement' => sub {
     my $undo = sub { f('undo', $queue, 1, @{$_}{qw/token id/}) for receive_from($queue, 1) };
 
