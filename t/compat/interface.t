@@ -99,6 +99,12 @@ while (my ($method, $path) = splice @routes, 0, 2) {
     @$_ = grep { $_->{check} eq 'no_maxmemory' } @$_
         for map { $_->{json}{findings} // () } $path =~ /diagnostics/ ? @responses : ();
 
+    # These values were a false 0, and are null: see docs/upgrading.md.
+
+    if ($path =~ m{^/api/v1/(?:resources/overview|status)\z}) {
+        @$_{ keys %$_ } = () for $responses[0]{json}{throughput}, values %{ $responses[0]{json}{lag} };
+    }
+
     # Queen's reports cover a period that ends now.
 
     my $period = $path =~ m{^/api/v1/} ? '|from|to' : '';
