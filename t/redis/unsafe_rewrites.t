@@ -138,6 +138,9 @@ subtest 'a promotion after a full sync' => sub {
     end_rewrite($redis);
     ok(wait_for(sub { refusal($site, 'second') eq '' }), 'a send is stored after the rewrite');
 
+    # The number of keys identifies the copy's rewrite, and a send adds no key.
+
+    $redis->command(MSET => map { ("ngxq:padding:$_", 1) } 1 .. 50);
     $redis->command(qw/CONFIG SET rdb-key-save-delay 60000000/);
     $redis->command('BGREWRITEAOF');
     $site->reload(drained => 30);
