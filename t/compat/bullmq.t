@@ -23,6 +23,10 @@ $server->finish;
 
 local $NgxQueues::Packages::TREE = release_dir();
 
+# These two tests add a job with a redriven job's id, which is now ignored: see docs/upgrading.md.
+
+local $ENV{NODE_OPTIONS} = '--test-skip-pattern="spares the job that has the key of a redriven job"';
+
 subtest "the release's own tests", \&run_file, 't/packages/bullmq.t';
 
 done_testing;
