@@ -31,6 +31,10 @@ sub resync {
     $replica->follow(undef);
     $replica->command(qw/SET diverged 1/);
     $replica->command(qw/CONFIG SET rdb-key-save-delay 60000000/);
+
+    # Valkey needs no rewrite if it has the copy on disk, because that becomes its AOF.
+
+    $replica->command(qw/CONFIG SET repl-diskless-load swapdb/) if $replica->cli(qw/INFO server/) =~ /^valkey_version:/m;
     $replica->follow($primary);
 
     return $replica->synced;
