@@ -1,6 +1,6 @@
 // A queue's retry policy, pause and schedules.
 
-import { dialog, inDialog, submitRejected, within } from "./browser.mjs"
+import { dialog, inDialog, within } from "./browser.mjs"
 import { press } from "./triage.mjs"
 
 export async function queuePolicy(t) {
@@ -18,7 +18,8 @@ export async function queuePolicy(t) {
   await dialog(page).getByLabel("Name", { exact: true }).fill("jobs")
   await dialog(page).getByLabel("Retention").fill("3600")
   await delays.fill("5s, 2d")
-  await submitRejected(page, "Create queue")
+  await inDialog(page, "Create queue").click()
+  await dialog(page).getByText("Each delay must be from 1s to 24h.").waitFor()
   t.is(await delays.getAttribute("aria-invalid"), "true", "an invalid delay is reported at its field")
   await delays.fill("5, 90s 2h")
   await inDialog(page, "Create queue").click()
