@@ -2,7 +2,7 @@
 
 # A first run in a minimal Debian: install git and make, clone the current
 # commit, "make run", then send, receive and acknowledge a message on disk, and
-# run the README's worker.
+# run the Python guide's worker.
 # "make distro-test" creates the root and runs this file.
 
 use strict;
@@ -11,7 +11,7 @@ use warnings;
 use Test::More;
 
 use NgxQueues::Client;
-use NgxQueues::Docs::Guides ();
+use NgxQueues::Docs 'block';
 use NgxQueues::Process qw/free_port temp_dir/;
 use NgxQueues::Root;
 
@@ -51,15 +51,18 @@ ok($client->post('/v1/receipts/ack',
                  { receiptHandles => [$message->{receiptHandle}] })
    ->{json}{results}[0]{ok}, 'acknowledge');
 
-my ($readme) = NgxQueues::Docs::Guides::readme_parts();
-my ($worker) = grep { $_->{text} =~ /^from ngx_queues/m } @$readme;
-
-my $run_worker = "set -e; cd ngx_queues; . run/env\n$worker->{text}";
+my $jobs = block('docs/jobs/python.md', qr/^# jobs\.py$/m);
+my $run_worker = "set -e; cd ngx_queues; . run/env; cat >run/jobs.py <<'END'\n${jobs}END\n" . <<'END';
+export PYTHONPATH=src/clients/python:run
+python3 run/jobs.py &
+python3 -c 'from jobs import emails, welcome; print(emails.result(welcome.send(9)["message_id"]))'
+kill $!; wait $!
+END
 my $python = temp_dir() . '/python.tar';
 
 if ($root->run(q{python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))'}) != 0) {
     $root->run($run_worker);
-    like($root->out, qr/Python 3\.15/, "on Debian's Python, the README's worker names the version that it needs");
+    like($root->out, qr/Python 3\.15/, "on Debian's Python, the worker names the version that it needs");
 }
 
 system("$NgxQueues::Process::top/t/tools/add_python", $python, 'python3') == 0 or die "add_python: $?\n";
@@ -67,7 +70,7 @@ $root->copy($python);
 
 is($root->run("tar -xf python.tar -C /; trap 'rm /usr/local/bin/python3' EXIT; $run_worker"), 0,
    'with that version, it needs nothing else') or diag($root->out);
-like($root->out, qr/Welcome, user 9.*worker: welcome:/s, 'and queuectl shows its failure');
+like($root->out, qr/\{'greeted': 9\}/, "and the sender gets the job's result");
 
 if (my $target = $ENV{DISTRO_TARGET}) {
     is($root->run("cd ngx_queues && make $target", 3600), 0, "make $target");
