@@ -20,9 +20,10 @@ local function in_standard_queue(handler)
 end
 
 
--- key_get: the unreceived message of a key, as a peek returns it.
+-- key_get: the UUID of the key's newest redriven message or "", and then its unreceived
+-- message, as a peek returns it.
 -- Errors: NOQUEUE, ISFIFO.
--- Cost: O(log delayed).
+-- Cost: O(log delayed), and up to 100 lookups.
 KeyedCalls.key_get = in_standard_queue(function(queue, args)
     local scan = Scan.open_scan(queue, 'k', '', 1)
     local id = KeyIndex.read(queue, { args.key })[1]
@@ -37,7 +38,10 @@ KeyedCalls.key_get = in_standard_queue(function(queue, args)
                         tonumber(call('ZSCORE', queue[Key.deadlines], id)))
     end
 
-    return { '', Scan.scan_results(scan) }
+    local _, sent_id = Redriven.find(queue, args.key)
+
+    return { sent_id and MessageId.message_uuid(Entry.origin(queue, sent_id)) or '',
+             Scan.scan_results(scan) }
 end)
 
 

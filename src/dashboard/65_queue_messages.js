@@ -66,7 +66,7 @@ function sendMessage(page) {
 }
 
 /**
- * The API looks up only unreceived jobs by key, so this scans the others.
+ * The API finds no running or retrying job by key, so this scans them.
  * @param {string} queueId
  * @param {string} key
  * @param {() => boolean} cancelled
@@ -84,12 +84,12 @@ async function findReceived(queueId, key, cancelled) {
 
 /** @param {Queue} queue */
 function findByKey(queue) {
-  const key = field("key", "Job key", { hint: "Finds the key's unreceived job, or else one that is running or retrying." })
+  const key = field("key", "Job key", { hint: "Finds the key's unreceived job, or else one that is redriven, running or retrying." })
   askIn({
     title: "Find a message by its job key", action: "Find", inside: [key.node], isStoppable: true,
     async submit(isStopped) {
-      const [message] = (await get(`${queueAt(queue.queue)}/messages?key=${encodeURIComponent(key.text)}`, { has: "messages" })).messages
-      const { messageId } = message ?? await findReceived(queue.queue, key.text, isStopped)
+      const page = await get(`${queueAt(queue.queue)}/messages?key=${encodeURIComponent(key.text)}`, { has: "messages" })
+      const messageId = page.messages[0]?.messageId ?? page.redrivenMessageId ?? (await findReceived(queue.queue, key.text, isStopped)).messageId
       location.hash = messagesHref(queue.queue, { message: messageId })
     },
   })

@@ -47,6 +47,16 @@ sub create {
     return NgxQueues::Queue->existing($server, 'o/p', $name);
 }
 
+subtest 'a get by key names a redriven job' => sub {
+    my $dead = create('bills-dead', '');
+    my $queue = create('bills', '--dead-letter-queue bills-dead --max-receive-count 5');
+    my ($id) = out('send bills x --job-key k') =~ /^sent (\S+)$/;
+
+    $queue->dead_letter('declined', $queue->receive);
+    $dead->post('/redrive', {});
+    like(outcome('messages get bills --job-key k'), qr/^3 queuectl: .*was redriven; .* get bills $id$/s, 'with its id');
+};
+
 subtest 'keepUnfinished' => sub {
     my $queue = create('unique', '');
     my $send = 'send unique x --job-key sync --if-exists keepUnfinished';

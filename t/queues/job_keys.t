@@ -315,6 +315,7 @@ for my $case (['o/p', 0], ['o/p', 1], ['o/compress', 0], ['o/disk', 1]) {
         my @fields = (key => $key, $is_fair ? (groupId => 'g') : ());
         my $unique = job($body, ifExists => 'keepUnfinished', @fields);
         my $holder = sub { return join ' ', map { $_->{duplicate} ? $_->{messageId} : 'none' } sent($queue, $unique) };
+        my $peek = sub { return $queue->get('/messages?key=k%22%2C%5D%5C')->{json} };
         my @ids;
 
         for (1, 2) {
@@ -325,6 +326,7 @@ for my $case (['o/p', 0], ['o/p', 1], ['o/compress', 0], ['o/disk', 1]) {
         $dead->post('/redrive', $_) for { messageIds => [$ids[0]] }, {};
         is($holder->() . ' ' . $queue->counts, "$ids[1] 2 0 0", 'keepUnfinished keeps the last');
         is($queue->get("/messages/$ids[0]")->{json}{body}, $body, 'each keeps its id');
+        is_deeply($peek->(), { messages => [], redrivenMessageId => $ids[1], nextPageToken => undef }, 'a peek names it');
         is(marks(map { sent($queue, $_) } keep('a', @fields), job('b', @fields)), 'new replaced', 'the others add a job');
         is_deeply([@{ cancel($queue, $key) }{qw/deleted failed/}],
                   [1, [{ key => $key, error => 'message_already_received', messageId => $ids[1] }]], 'a cancel names it');
@@ -336,6 +338,7 @@ for my $case (['o/p', 0], ['o/p', 1], ['o/compress', 0], ['o/disk', 1]) {
         $queue->fail(60, 'no', $running{ $ids[0] });
         is($holder->(), $ids[0], 'the other retries');
         $queue->post('/messages/delete', { messageIds => [$ids[0]] });
+        is_deeply($peek->(), { messages => [], nextPageToken => undef }, 'a peek names no deleted job');
         is($holder->(), 'none', 'then the key is free');
     };
 }

@@ -225,3 +225,53 @@ POST /v1/organizations/acme/projects/shop/queues/orders/messages/import
 --- error_code: 400
 --- response_body_like chomp
 only once
+
+
+
+=== TEST 25: create a queue whose dead letters go to the first one
+--- request
+POST /v1/organizations/acme/projects/shop/queues
+{"name": "bills", "redrivePolicy": {"deadLetterQueueId": "orders", "maxReceiveCount": 5}}
+--- error_code: 201
+
+
+
+=== TEST 26: send it a job with a key
+--- request
+POST /v1/organizations/acme/projects/shop/queues/bills/messages
+{"body": "b-1", "key": "bill"}
+--- error_code: 201
+
+
+
+=== TEST 27: receive the job
+--- request
+POST /v1/organizations/acme/projects/shop/queues/bills/messages/receive
+{}
+--- response_body_like chomp
+"body":"b-1"
+
+
+
+=== TEST 28: dead-letter it
+--- request
+POST /v1/receipts/dead-letter
+{"entries": [{"receiptHandle": "<receiptHandle>", "reason": "declined"}]}
+--- error_code: 200
+
+
+
+=== TEST 29: redrive it
+--- request
+POST /v1/organizations/acme/projects/shop/queues/orders/redrive
+{"messageIds": ["<messageId>"]}
+--- response_body_like chomp
+"moved":1
+
+
+
+=== TEST 30: a peek by job key names the redriven job
+--- request
+GET /v1/organizations/acme/projects/shop/queues/bills/messages?key=bill
+--- response_body chomp
+{"messages":[],"redrivenMessageId":"<messageId>","nextPageToken":null}

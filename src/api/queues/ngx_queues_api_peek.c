@@ -67,6 +67,10 @@ ngx_queues_api_peek_done(ngx_queues_api_t *api,
         return;
     }
 
+    if (scan->redriven.len) {
+        ngx_queues_json_string(&out, "redrivenMessageId", &scan->redriven);
+    }
+
     if (scan->cursor.len) {
         ngx_queues_json_printed(&out, "nextPageToken", token,
                     ngx_queues_base_base64url_print(token, scan->cursor.data,

@@ -36,6 +36,14 @@ queuectl_by_key_missing(queuectl_t *q, const char *key)
 }
 
 
+static void
+queuectl_by_key_note_job(queuectl_t *q, const char *state, const char *id)
+{
+    queuectl_note(q, "a job with this key %s; see: queuectl messages get %s %s",
+                  state, q->arguments[0], id);
+}
+
+
 /* Returns 1 if the page has a job of the key. */
 
 static int
@@ -50,11 +58,9 @@ queuectl_by_key_note_page(queuectl_t *q, queuectl_span_t page)
                                     "ezgh.key", queuectl_text(q, "job-key"))
             && queuectl_json_member_text(message, "messageId", &id))
         {
-            queuectl_note(q, "a job with this key is %s; see: queuectl "
-                             "messages get %s %s",
-                          queuectl_message_is_waiting(message) ? "retrying"
-                                                               : "running",
-                          q->arguments[0], id.data);
+            queuectl_by_key_note_job(q, queuectl_message_is_waiting(message)
+                                        ? "is retrying" : "is running",
+                                     id.data);
             queuectl_buf_free(&id);
             return 1;
         }
@@ -64,7 +70,7 @@ queuectl_by_key_note_page(queuectl_t *q, queuectl_span_t page)
 }
 
 
-/* The API looks up only unreceived jobs by key, so this scans the others. */
+/* The API finds no running or retrying job by key, so this scans them. */
 
 static void
 queuectl_by_key_note_received(queuectl_t *q)
@@ -104,7 +110,7 @@ queuectl_by_key_note_received(queuectl_t *q)
 queuectl_exit_e
 queuectl_by_key_get(queuectl_t *q)
 {
-    queuectl_buf_t     path = { 0 };
+    queuectl_buf_t     path = { 0 }, redriven = { 0 };
     queuectl_exit_e    rc;
     queuectl_span_t    message = { 0 };
     queuectl_answer_t  a = { 0 };
@@ -124,8 +130,16 @@ queuectl_by_key_get(queuectl_t *q)
         && !queuectl_json_next(queuectl_json_get(a.json, "messages"), &message))
     {
         queuectl_by_key_missing(q, queuectl_text(q, "job-key"));
-        queuectl_by_key_note_received(q);
         rc = QUEUECTL_NOT_FOUND;
+
+        if (queuectl_json_member_text(a.json, "redrivenMessageId", &redriven)) {
+            queuectl_by_key_note_job(q, "was redriven", redriven.data);
+
+        } else {
+            queuectl_by_key_note_received(q);
+        }
+
+        queuectl_buf_free(&redriven);
     }
 
     rc = rc ? rc : queuectl_message_show(q, message);

@@ -42,6 +42,7 @@ typedef struct {
     ngx_uint_t                    more;
     int64_t                       remaining;    /* visible messages */
     ngx_str_t                     retries;      /* parsed into the messages */
+    ngx_str_t                     redriven;     /* a UUID, in a get by key */
 } ngx_queues_store_scan_t;
 
 
@@ -100,7 +101,7 @@ ngx_queues_store_declare(ngx_queues_store_peek, ngx_queues_store_peek_t);
 /* Makes up to "limit" waiting retries due, and counts the others. */
 ngx_queues_store_declare(ngx_queues_store_run_now, ngx_queues_store_run_now_t);
 
-/* The reply of the first is that of a peek. */
+/* The reply of the first is that of a peek, without a cursor. */
 ngx_queues_store_declare(ngx_queues_store_key_get, ngx_queues_store_key_get_t);
 ngx_queues_store_declare(ngx_queues_store_key_delete,
     ngx_queues_store_key_delete_t);

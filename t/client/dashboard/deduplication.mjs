@@ -63,4 +63,17 @@ export async function jobKeys(t) {
   await page.getByText(`key ${key}`).waitFor()
   t.is(await page.locator(".message .preview").allTextContents(), ["second"], "the key finds the replacement")
   await t.shot(page, "found")
+
+  await t.api("POST", "/queues", { name: "bills", redrivePolicy: { deadLetterQueueId: "reminders", maxReceiveCount: 5 } })
+  await t.api("POST", "/queues/bills/messages", { body: "redriven", key })
+  const [{ messageId, receiptHandle }] = (await t.api("POST", "/queues/bills/messages/receive", {})).messages
+  await t.ask("POST", "/v1/receipts/dead-letter", { entries: [{ receiptHandle, reason: "declined" }] })
+  await t.api("POST", "/queues/reminders/redrive", { messageIds: [messageId] })
+  await page.evaluate(() => { location.hash = "#/queues/bills" })
+  await page.getByRole("heading", { name: "bills" }).waitFor()
+  await page.getByRole("button", { name: "Find by key" }).click()
+  await dialog(page).getByLabel("Job key").fill(key)
+  await inDialog(page, "Find").click()
+  await page.getByText("State: Visible.").waitFor()
+  t.is(await page.locator(".message .preview").allTextContents(), ["redriven"], "the key finds a redriven job")
 }
