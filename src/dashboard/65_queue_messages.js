@@ -66,30 +66,32 @@ function sendMessage(page) {
 }
 
 /**
- * The API finds no running or retrying job by key, so this scans them.
+ * A peek by key omits running and retrying jobs, so this scans them. Resolves with an id.
  * @param {string} queueId
  * @param {string} key
+ * @param {string | undefined} redrivenId The result if the scan finds none.
  * @param {() => boolean} cancelled
- * @returns {Promise<Message>}
+ * @returns {Promise<string>}
  */
-async function findReceived(queueId, key, cancelled) {
+async function findReceived(queueId, key, redrivenId, cancelled) {
   const scan = new MessageScan(queueId, { ...NO_FILTER, state: "inFlight", search: `${KEY_ATTRIBUTE}=${key}` })
   while (!scan.done && !cancelled() && scan.scanned < UNASKED_MESSAGES && scan.characters < UNASKED_CHARACTERS) {
     await scan.readPage(SEARCH_PAGE, cancelled)
-    for (const { message } of scan.found.values()) if (message?.attributes?.[KEY_ATTRIBUTE] === key) return message
+    for (const { message } of scan.found.values()) if (message?.attributes?.[KEY_ATTRIBUTE] === key) return message.messageId
   }
+  if (redrivenId) return redrivenId
   const others = scan.done ? "a running or retrying one" : `any of the first ${count(scan.scanned)} in flight. For the rest, use Search`
   throw invalid("key", `No unreceived message has this key. Neither does ${others}.`)
 }
 
 /** @param {Queue} queue */
 function findByKey(queue) {
-  const key = field("key", "Job key", { hint: "Finds the key's unreceived job, or else one that is redriven, running or retrying." })
+  const key = field("key", "Job key", { hint: "Finds the key's unreceived job, or else one that is running, retrying or redriven." })
   askIn({
     title: "Find a message by its job key", action: "Find", inside: [key.node], isStoppable: true,
     async submit(isStopped) {
       const page = await get(`${queueAt(queue.queue)}/messages?key=${encodeURIComponent(key.text)}`, { has: "messages" })
-      const messageId = page.messages[0]?.messageId ?? page.redrivenMessageId ?? (await findReceived(queue.queue, key.text, isStopped)).messageId
+      const messageId = page.messages[0]?.messageId ?? await findReceived(queue.queue, key.text, page.redrivenMessageId, isStopped)
       location.hash = messagesHref(queue.queue, { message: messageId })
     },
   })

@@ -55,6 +55,11 @@ subtest 'a get by key names a redriven job' => sub {
     $queue->dead_letter('declined', $queue->receive);
     $dead->post('/redrive', {});
     like(outcome('messages get bills --job-key k'), qr/^3 queuectl: .*was redriven; .* get bills $id$/s, 'with its id');
+
+    my ($next) = out('send bills y --job-key k') =~ /^sent (\S+)$/;
+
+    $queue->fail(0, 'busy', grep { $_->{messageId} eq $id } $queue->drain);
+    like(outcome('messages get bills --job-key k'), qr/\A(?!.*redriven).*is running; .* get bills $next$/s, 'unless another runs');
 };
 
 subtest 'keepUnfinished' => sub {

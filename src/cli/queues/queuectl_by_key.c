@@ -70,12 +70,15 @@ queuectl_by_key_note_page(queuectl_t *q, queuectl_span_t page)
 }
 
 
-/* The API finds no running or retrying job by key, so this scans them. */
+/*
+ * A peek by key omits running and retrying jobs, so this scans them.  Returns 1
+ * if one has the key.
+ */
 
-static void
+static int
 queuectl_by_key_note_received(queuectl_t *q)
 {
-    int                 pages, has_more = !q->quiet;
+    int                 pages, is_found = 0, has_more = !q->quiet;
     queuectl_buf_t      path = { 0 }, token = { 0 };
     queuectl_answer_t   a;
     queuectl_request_t  r = {
@@ -89,8 +92,9 @@ queuectl_by_key_note_received(queuectl_t *q)
         queuectl_buf_free(&token);
         r.path = path.data;
 
-        has_more = queuectl_http_send(q, &r, &a) == QUEUECTL_OK
-                   && !queuectl_by_key_note_page(q, a.json)
+        has_more = queuectl_http_send(q, &r, &a) == QUEUECTL_OK;
+        is_found = has_more && queuectl_by_key_note_page(q, a.json);
+        has_more = has_more && !is_found
                    && queuectl_json_member_text(a.json, "nextPageToken", &token);
 
         queuectl_http_free(&a);
@@ -104,6 +108,8 @@ queuectl_by_key_note_received(queuectl_t *q)
     }
 
     queuectl_buf_free(&token);
+
+    return is_found;
 }
 
 
@@ -132,11 +138,10 @@ queuectl_by_key_get(queuectl_t *q)
         queuectl_by_key_missing(q, queuectl_text(q, "job-key"));
         rc = QUEUECTL_NOT_FOUND;
 
-        if (queuectl_json_member_text(a.json, "redrivenMessageId", &redriven)) {
+        if (!queuectl_by_key_note_received(q)
+            && queuectl_json_member_text(a.json, "redrivenMessageId", &redriven))
+        {
             queuectl_by_key_note_job(q, "was redriven", redriven.data);
-
-        } else {
-            queuectl_by_key_note_received(q);
         }
 
         queuectl_buf_free(&redriven);
