@@ -109,7 +109,9 @@ END
 
 my @sources = qw{ngx_queues_module.c docs/api/openapi.yaml};
 
-File::Find::find({ no_chdir => 1, wanted => sub { push @sources, $_ if -f } },
+# Running the Python package leaves its bytecode in the checkout.
+
+File::Find::find({ no_chdir => 1, wanted => sub { push @sources, $_ if -f && !m{/__pycache__/} } },
                  qw{src redis docs/examples});
 
 my %named = map { $_ => [ references(slurp($_)) ] } @sources;
