@@ -122,8 +122,12 @@ for my $turn (1, 2) {
     $from->synced;
     delete $_->{redis} for $q, $waits;
     whole($t, "failover $turn");
-    is($t->count(503, 'send') + $t->count(503, 'ack'), 0,
-       "failover $turn: no request fails");
+
+    # The old primary cannot confirm a send that it stored just before the handover.
+
+    is(join(' ', $t->undelivered), '', "failover $turn: a send fails only if it is stored");
+    cmp_ok($t->count(503, 'send'), '<=', $t->{senders}, "failover $turn: at most one per sender");
+    is($t->count(503, 'ack'), 0, "failover $turn: no acknowledgement fails");
     $waits->send(map { "failover $turn" } @parked);
     responses_within(2, @parked);
     is((grep { @{ $_->result->{json}{messages} // [] } == 1 } @parked), 10,

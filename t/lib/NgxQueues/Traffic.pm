@@ -11,6 +11,7 @@ package NgxQueues::Traffic;
 #     $t->count(503);                   answers of a status
 #     $t->count(503, 'send');           of these: send, receive, ack
 #     $t->stored;                       messages with 201
+#     $t->undelivered;                  messages that were sent and never came
 #
 # Each request has a connection of its own. A receive waits for up to a second,
 # what it gets is acknowledged. A problem is: a message that was answered with
@@ -52,6 +53,7 @@ sub new {
 
 sub count { $_[0]{answers}{join ' ', @_[1 .. $#_]} // 0 }
 sub stored { scalar keys %{ $_[0]{stored} } }
+sub undelivered { grep { !$_[0]{got}{$_} } sort keys %{ $_[0]{sent} } }
 sub problem { push @{ $_[0]{problems} }, $_[1] }
 
 sub start {
